@@ -7,6 +7,7 @@
 #include "../../crdt/type/register_ops.hpp"
 #include "../../net/explain.hpp"
 #include <cmath>
+#include <map>
 #include <set>
 
 namespace dunlin::service {
@@ -85,8 +86,29 @@ bool writes_nothing(field_form const& form, field_content const& content) {
            (letter == 'A' && value.bytes().empty());
 }
 
+bool reads_as(dynamic_field const& field, field_content const& content);
+
+bool is_tree(field_form const& form) { return form.child && form.child->name.starts_with(tree_shape::name_prefix); }
+
+/// Equal trees may have other links, and an item needs no value.
+bool tree_reads_as(dynamic_field const& tree, field_content const& content) {
+    auto const& maps = part_of(content, 0);
+    auto const &edges = part_of(maps, 0), &values = part_of(maps, 2);
+    tree_links links;
+    for (std::size_t at = 0; at < edges.values.size(); ++at)
+        for (auto const& edge : edges.parts[at].values) links.edges[edges.values[at].bytes()]->insert(edge.bytes());
+    for (auto const& line : part_of(maps, 1).values) links.order[line.bytes()] = true;
+    auto const items = tree_shape({&links.edges, &links.order, nullptr}).items("");
+    std::map<std::string_view, field_content const*> given;
+    for (std::size_t at = 0; at < values.values.size(); ++at) given[values.values[at].bytes()] = &values.parts[at];
+    return items == tree.view_tree().items("") && std::ranges::all_of(items, [&](tree_item const& one) {
+               return reads_as(tree.in_tree(one.key), given.contains(one.key) ? *given.at(one.key) : no_content);
+           });
+}
+
 bool reads_as(dynamic_field const& field, field_content const& content) {
     auto const& form = field.form();
+    if (is_tree(form)) return tree_reads_as(field, content);
     auto const letter = letter_of(form);
     auto const& values = content.values;
     auto const each = [](std::size_t count, auto test) {
@@ -148,6 +170,7 @@ void refuse_doubling(dynamic_field const& field, field_content const& content, s
 void write_difference(dynamic_field const& field, field_content const& content, bool is_element) {
     auto const& form = field.form();
     auto const letter = letter_of(form);
+    if (is_tree(form) && reads_as(field, content)) return;
     if (letter == '{') {
         for (std::size_t at = 0; at < form.members.size(); ++at)
             write_difference(field[form.members[at]], part_of(content, at), true);

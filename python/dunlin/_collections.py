@@ -43,7 +43,7 @@ from ._located import original_of
 from ._origins import note_removal, one_step, origin, read_from
 from ._plain import View, plain, popped, without_secrets
 from ._snapshot import is_of, snapshot, stored
-from ._swaps import assign_at, read_at
+from ._swaps import end_swap_of_fields, note_assignment, note_read
 from ._values import Watched
 
 T = TypeVar("T")
@@ -66,6 +66,7 @@ class Access(Protocol):
     is_value: bool
     is_view: bool
     has_origin: bool
+    codec: Any
 
     def read(self, field: _native.Field) -> Any: ...
     def read_state(self, field: Callable[[], _native.Field], state: Any) -> Any: ...
@@ -633,16 +634,28 @@ class List(_Collection, MutableSequence[T]):
         if isinstance(index, slice):
             return list(self._elements(index))
         if isinstance(self._element, Watched):
-            return self._element.from_native(read_at(self._field, _index(index)))
+            return self._element.from_native(note_read(self._field, _index(index), self._field.state_at(_index(index))))
         if self._has_views:
             return self._part(self._element, self._field.field_at(_index(index)))
-        return next(self._copies([self._field.state_at(_index(index))]))
+        value = next(self._copies([self._field.state_at(_index(index))]))
+        if self._element.is_value:
+            with contextlib.suppress(BadValue):  # its type may not take a stored value any more
+                note_read(self._field, _index(index), self._element.codec.to_native(value))
+        return value
 
     def __setitem__(self, index: int | slice, value: Any) -> None:
         if isinstance(index, slice):
             self._field.change_slice(index, tuple(map(self._codec().to_native, read_once(value))))
         elif isinstance(self._element, Watched):
-            assign_at(self._field, _index(index), self._element.assigned(value))
+            native = self._element.assigned(value)
+            self._field.set_at(_index(index), native, note_assignment(self._field, _index(index), native))
+        elif self._element.is_value:
+            native = self._element.codec.to_native(value)
+            if len(others := note_assignment(self._field, _index(index), native)) == 1:
+                with one_step(self):
+                    end_swap_of_fields(self._field, _index(index), others[0], native)
+            else:
+                self._element.assign(self._field.field_at(_index(index)), value)
         else:
             field, home = self._field.field_at(_index(index)), origin(value)[0]
             if isinstance(home, List) and is_of(self._field, home) and value._field.identity() != field.identity():

@@ -1,5 +1,6 @@
 """Forms: for each type of field, its name in C++, and what reading and assigning do."""
 
+import contextlib
 import functools
 import operator
 from collections.abc import Callable, Iterable, Mapping
@@ -277,6 +278,8 @@ class ValueForm(Form):
         # The C++ half knows no default for an element, so only the state tells an empty one from a stored zero.
         needs_state = default is None and codec.needs_default and codec.empty is not None
         super().__init__(name, lambda field: watched.from_native(field.state() if needs_state else field.get()))
+        # An unwritten field then reads as a value with other bytes, so update() cannot see that both are equal.
+        self.has_other_blank = default is None and (needs_state or isinstance(codec, JsonCodec) or codec.form in ("tuple", "dataclass"))
         if type(codec) is JsonCodec:
             self.read = self._read_json
 
@@ -303,8 +306,12 @@ class ValueForm(Form):
         return True
 
     def state_of(self, value: Any) -> Any:
-        native, codec = self.watched.assigned(value), self.watched.codec
-        return (native,) if isinstance(codec, JsonCodec) and self._default is None and value == codec.blank() else native
+        native = self.watched.assigned(value)
+        if self.has_other_blank:
+            with contextlib.suppress(Exception):  # a validator may refuse the empty value
+                if value == self.watched.codec.blank():
+                    return (native,)
+        return native
 
 
 class EphemeralForm(Form):

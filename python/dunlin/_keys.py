@@ -44,7 +44,7 @@ class Keys:
     def has(self, field: _native.Field, value: object) -> bool:
         if self._is_plain and self.codec.is_usual(value):
             return field.contains(value)
-        if self._refs and type(value) is self._refs.target():
+        if self._refs and type(value) is self._refs._of:
             return field.contains(key_of(value))
         return any(field.holds(self.sought(field, value)))
 

@@ -109,6 +109,8 @@ class _InSpace:
         found, space = getattr(self.original, name), self._space
 
         def take(*arguments: Any) -> Any:
+            if issubclass(type(arguments[-1]), View) and home_of(arguments[-1]) == space:
+                return found(*arguments)
             return found(*arguments[:-1], checked(arguments[-1], space))
 
         def give(*arguments: Any) -> Any:
@@ -120,12 +122,10 @@ class _InSpace:
         return vars(self)[name]
 
 
-_cached = functools.lru_cache(4096)(_InSpace)
-
-
-def in_space(converter: T, space: str) -> T:
+@functools.lru_cache(4096)
+def in_space(converter: Any, space: str) -> Any:
     """The same codec, form or Keys, with `checked` for what it takes, and `located` for what it gives."""
-    return typing.cast(T, _cached(original_of(converter), space))
+    return _InSpace(original_of(converter), space)
 
 
 def original_of(converter: T) -> T:

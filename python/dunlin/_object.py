@@ -48,6 +48,7 @@ from ._origins import (
     keep_frozen,
     name_of_space,
     note_removal,
+    now,
     origin,
     read_from,
 )
@@ -108,14 +109,12 @@ class _Member:
         self.name = name
         self.form = form
 
-    def _form_in(self, instance: "Object") -> Form:
-        return in_space(self.form, home_of(instance)) if self.name in instance._dunlin_referring else self.form
-
     def __get__(self, instance: "Object | None", owner: type | None = None) -> Any:
         if instance is None:
             return self
+        form = in_space(self.form, home_of(instance)) if self.name in instance._dunlin_referring else self.form
         try:
-            value = self._form_in(instance).read(instance._field.member(self.name))
+            value = form.read(instance._field.member(self.name))
         except Exception as problem:  # noqa: BLE001
             raise unreadable(instance, self.name, problem) from None
         _native.require_not_gone(instance)
@@ -124,8 +123,9 @@ class _Member:
     def __set__(self, instance: "Object", value: object) -> None:
         if value is MARKER or self.form.has_secret:
             refuse_marker(type(instance).__name__, self.name, value, is_secret=self.form.has_secret)
+        form = in_space(self.form, home_of(instance)) if self.name in instance._dunlin_referring else self.form
         try:
-            self._form_in(instance).assign(instance._field.member(self.name), value)
+            form.assign(instance._field.member(self.name), value)
         except (TypeError, OverflowError, ValueError) as problem:
             raise instance._dunlin_table.refusal(self.name, value, problem) from None
 
@@ -135,6 +135,26 @@ class _Member:
         field = instance._field.member(self.name)
         field.erase()
         note_removal(field)
+
+
+class _SetMember(_Member):
+    """A page reads many sets, only to test or count them. So this makes the view without any further Python call."""
+
+    __slots__ = ("_keys",)
+
+    def __init__(self, name: str, form: SetForm) -> None:
+        super().__init__(name, form)
+        self._keys = form._keys
+
+    def __get__(self, instance: "Object | None", owner: type | None = None) -> Any:
+        if instance is None:
+            return self
+        view: Any = object.__new__(Set)
+        view._field = instance._field.member(self.name)
+        view._keys = in_space(self._keys, home_of(instance)) if self.name in instance._dunlin_referring else self._keys
+        view._dunlin_read_from = instance, now()
+        _native.require_not_gone(instance)
+        return view
 
 
 class _TransactionalMember(_Member):
@@ -321,6 +341,8 @@ class Object(View, metaclass=_ObjectClass):
                 setattr(cls, field, _ConvertedMember(field, form, cls._dunlin_declared[field]))
             elif isinstance(form, ValueForm) and is_value:
                 setattr(cls, field, _ValueMember(cls, field, form))
+            elif isinstance(form, SetForm) and not form.has_secret:
+                setattr(cls, field, _SetMember(field, form))
             else:
                 setattr(cls, field, _Member(field, form))
             _native.share_between_threads(vars(cls)[field])
@@ -365,9 +387,7 @@ class Object(View, metaclass=_ObjectClass):
         return iter(copy.items())
 
     def _dunlin_plain_copy(self) -> dict[str, Any]:
-        state = self._field.state() or {}
-        _native.require_not_gone(self)
-        copy = self._dunlin_table.add_copies(self, state, {self._dunlin_key: _own_key(self)} if self._dunlin_key else {})
+        copy = self._dunlin_table.add_copies(self, self._field, {self._dunlin_key: _own_key(self)} if self._dunlin_key else {})
         if self._dunlin_has_secret and secrets_wanted.get() is Secrets.LEFT_OUT:
             return {name: value for name, value in copy.items() if value is not MARKER}
         return copy

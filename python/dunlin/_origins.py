@@ -21,7 +21,7 @@ MAIN = "main"
 _REMEMBERED_MAX = 1024
 _UNKNOWN = (None, 0)
 _FROZEN = -1  # in place of the time of reading
-_now = itertools.count(1).__next__
+now = itertools.count(1).__next__
 
 
 class _Removals(threading.local):
@@ -34,7 +34,7 @@ _removals = _Removals()
 
 
 def read_from(parent: object, value: Any) -> Any:
-    value._dunlin_read_from = parent, _now()
+    value._dunlin_read_from = parent, now()
     return value
 
 
@@ -47,11 +47,8 @@ def name_of_space(space: _native.Space | None) -> str:
     return "" if not space or "#" in space.name() else space.name()
 
 
-def home_of(value: object) -> str:
-    """The name of the space of an object, of a part of one, or of a native space. All shards count as `main`."""
-    while value is not None and not isinstance(value, _native.Space):
-        value = origin(value)[0]
-    return name_of_space(value) or MAIN
+home_of = _native.home_of
+"""The name of the space of an object, of a part of one, or of a native space. All shards count as `main`."""
 
 
 def keep_frozen(parent: object, value: Any) -> Any:
@@ -67,7 +64,7 @@ def is_kept_frozen(value: object) -> bool:
 def note_removal(field: _native.Field, *, only_parts: bool = False) -> None:
     """`only_parts` is for clear(), after which a built-in collection is empty too."""
     times, name = _removals.times, (field.identity(), only_parts)
-    times[name] = _removals.last = _now()
+    times[name] = _removals.last = now()
     times.move_to_end(name)
     if len(times) > _REMEMBERED_MAX:
         times.popitem(last=False)

@@ -23,8 +23,6 @@ _OWN_TYPES = frozenset((str, int, float, bool, type(None)))
 
 
 def plain_with(wanted: Secrets, value: Any) -> Any:
-    if getattr(type(value), "_dunlin_has_secret", None) is False:  # an object
-        return value._dunlin_plain_copy()
     before = secrets_wanted.set(wanted)
     try:
         return plain(value)

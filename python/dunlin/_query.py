@@ -586,7 +586,11 @@ class _Selection(Generic[T]):
         return made[1]
 
     def _then(self, change: _Change, news: dict[str, Any]) -> "Query[T]":
-        return Query(self._source.changed(news), (*self._changes, change))
+        """Each request builds its queries anew, so this calls no Python function."""
+        source, made = object.__new__(Source), object.__new__(Query)
+        source.__dict__ = self._source.__dict__ | news
+        made._source, made._changes = source, (*self._changes, change)
+        return made
 
 
 def _order_of(cls: type[Object], names: tuple[str, ...], descending: bool) -> tuple[_Change, dict[str, Any]]:

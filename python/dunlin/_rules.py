@@ -9,7 +9,7 @@ from ._errors import Error, error
 from ._located import checked
 from ._object import Object, declare_followers, key, type_of
 from ._origins import MAIN, home_of, note_removal, read_from
-from ._references import Ref, key_for, typed_key
+from ._references import Ref, home_for, key_for, typed_key
 from ._waiting import Steps
 
 T = TypeVar("T", bound=Object)
@@ -117,12 +117,15 @@ def new_row(cls: type[Object], scope: Scope, name: str | None, values: dict[str,
     return name or "", cls._dunlin_table.new_row(values, home_of(origin_in(scope)) if cls._dunlin_referring else MAIN), None
 
 
+def changes_of(of: Object, values: dict[str, object], space: str) -> _native.Values:
+    """For update(). The values may have the key, as those from plain() do."""
+    if of._dunlin_key in values and key_for(type(of), values[of._dunlin_key], None) == key(of):
+        values = {name: value for name, value in values.items() if name != of._dunlin_key}
+    return of._dunlin_table.row(values, home_for(type(of), space) if of._dunlin_referring else MAIN)
+
+
 def row_of(of: Object, scope: Scope, values: dict[str, object]) -> Row:
-    """The values may have the key, as those from plain() do."""
-    cls, own = type(of), key(of)
-    if cls._dunlin_key in values and key_for(cls, values[cls._dunlin_key], None) == own:
-        values = {name: value for name, value in values.items() if name != cls._dunlin_key}
-    return own, values_for(cls, scope, values), life_of(of)
+    return key(of), changes_of(of, values, home_of(origin_in(scope))), life_of(of)
 
 
 def erase(of: Object, scope: Scope) -> Steps[None]:
@@ -188,13 +191,16 @@ def get_same(cls: type[T], scope: Scope, name: str, life: int | None) -> Steps[T
 
 def load(cls: type[T], scope: Scope, keys: list[str]) -> Steps[dict[Any, T]]:
     fields = yield _native.load(scope, type_of(cls), list(dict.fromkeys(keys)))
-    found = _native.instances_by_key(cls, fields, (origin_in(scope), 0))
+    return by_typed_keys(cls, _native.instances_by_key(cls, fields, (origin_in(scope), 0)))
+
+
+def by_typed_keys(cls: type[T], found: dict[str, T]) -> dict[Any, T]:
     return found if cls._dunlin_key_type is str else {typed_key(cls, name): one for name, one in found.items()}
 
 
-def class_of(refs: list[Ref[T]]) -> type[T]:
-    targets: set[Any] = {one.target() if issubclass(one, Ref) else None for one in set(map(type, refs))}
+def class_of(kinds: set[type]) -> Any:
+    """For the classes of some references."""
+    targets = {one.target() if issubclass(one, Ref) else None for one in kinds}
     if len(targets) != 1 or None in targets:
         raise TypeError("load() takes references to one class, or a class and keys, as in load(User, keys)")
-    found: type[T] = targets.pop()
-    return found
+    return targets.pop()

@@ -16,7 +16,8 @@ def plain(value: Any, *, secrets: bool | None = None) -> Any:
     `False` it leaves them out.
     """
     if secrets is None:
-        return without_secrets(value)
+        is_object_without_secrets = getattr(type(value), "_dunlin_has_secret", None) is False
+        return value._dunlin_plain_copy() if is_object_without_secrets else without_secrets(value)
     require_argument("secrets", secrets, bool, "True or False")
     return plain_with(Secrets.INCLUDED if secrets else Secrets.LEFT_OUT, value)
 

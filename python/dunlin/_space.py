@@ -182,11 +182,14 @@ class Space:
         Raises Taken if a Unique value is in use, and NotFound if the object does not exist. Unless the class is
         transactional, it raises TypeError for a new value of a counter or a list.
         """
-        return wait(self._update(of, fields))
+        values, changed = self._update_now(of, fields)
+        return changed or wait(self._update(of, values))
 
     async def aupdate(self, of: T, /, **fields: object) -> T:
         """`update` for asyncio."""
-        return await await_(self._update(of, fields))
+        await take_turns()
+        values, changed = self._update_now(of, fields)
+        return changed or await await_(self._update(of, values))
 
     def erase(self, of: Object, /) -> None:
         """Like `dunlin.erase`, but also for a snapshot, and for a class with a sharded space."""
@@ -202,7 +205,8 @@ class Space:
     def load(self, cls: type[T], keys: Iterable[AnyKey], /) -> dict[Any, T]: ...
     def load(self, what: Any, keys: Iterable[AnyKey] | None = None, /) -> dict[Any, Any]:
         """Snapshots of many objects, by their keys. Missing ones are left out."""
-        return wait(self._load(what, keys))
+        cls, names, found = self._load_now(what, keys)
+        return wait(self._load(cls, names)) if found is None else found
 
     @overload
     async def aload(self, refs: Iterable[Ref[T] | None], /) -> dict[Any, T]: ...
@@ -210,7 +214,9 @@ class Space:
     async def aload(self, cls: type[T], keys: Iterable[AnyKey], /) -> dict[Any, T]: ...
     async def aload(self, what: Any, keys: Iterable[AnyKey] | None = None, /) -> dict[Any, Any]:
         """`load` for asyncio."""
-        return await await_(self._load(what, keys))
+        await take_turns()
+        cls, names, found = self._load_now(what, keys)
+        return await await_(self._load(cls, names)) if found is None else found
 
     def declare(self, cls: type[T]) -> type[T]:
         """Makes a type known before its first use, for example to an import. It can decorate the class."""
@@ -424,12 +430,6 @@ class Space:
         scope = yield from self._scope(cls, key)
         return scope if key is not None else in_transaction(scope)
 
-    def _space_with(self, of: Object) -> _native.Space | None:
-        """The scope of an object that this handle has given, outside of a transaction. `_scope_of` has the other cases."""
-        part, space = self._of, origin(of)[0] if isinstance(of, Object) else None
-        is_here = isinstance(part, Part) and part.life.node and space is part.native
-        return space if is_here and not running() else None
-
     def _scope_of(self, of: Object, call: str) -> Steps[Scope]:
         require_object(of, call)
         scope = yield from self._scope(type(of), key_of(of))
@@ -497,22 +497,43 @@ class Space:
         name = self._take_key(cls, None, values) if name is None else name
         return (yield from _rules.write(cls, scope, "create", _rules.new_row(cls, scope, name, values), sought))
 
-    def _update(self, of: T, fields: dict[str, object]) -> Steps[T]:
-        scope = self._space_with(of) or in_transaction((yield from self._scope_of(of, "update")))
-        changed: T = (yield from _rules.write(type(of), scope, "update", _rules.row_of(of, scope, fields)))[0]
+    def _update_now(self, of: T, fields: dict[str, object]) -> tuple[_native.Values, T | None]:
+        """Converts the values. It also gives the changed object, unless that needs `_update`."""
+        if not isinstance(of, Object):
+            require_object(of, "update")
+        part, values = self._of, _rules.changes_of(of, fields, self._home)
+        if isinstance(part, Part) and part.life.node and not running():
+            return values, _native.update_at_once(part.native, of, values)
+        return values, None
+
+    def _update(self, of: T, values: _native.Values) -> Steps[T]:
+        scope = in_transaction((yield from self._scope_of(of, "update")))
+        changed: T = (yield from _rules.write(type(of), scope, "update", (key_of(of), values, _rules.life_of(of))))[0]
         return changed
 
     def _erase(self, of: Object) -> Steps[None]:
         yield from _rules.erase(of, (yield from self._scope_of(of, "erase")))
 
-    def _load(self, what: Any, keys: Iterable[AnyKey] | None) -> Steps[dict[Any, Any]]:
+    def _load_now(self, what: Any, keys: Iterable[AnyKey] | None) -> tuple[Any, list[str], dict[Any, Any] | None]:
+        """The class and the keys. It also gives the objects, unless that needs `_load`."""
         if keys is None:
-            keys = refs = [] if isinstance(what, type) else [one for one in read_once(what) if one is not None]
-            if not refs and not isinstance(what, type):
-                return {}
-            what = _rules.class_of(refs)
-        scope = yield from self._scope(what)
-        return (yield from _rules.load(what, scope, keys_for(what, keys, self._home)))
+            keys = [] if isinstance(what, type) else [one for one in read_once(what) if one is not None]
+            if not keys and not isinstance(what, type):
+                return None, [], {}
+            what = _rules.class_of(set(map(type, keys)))
+        kind = type_of(what)
+        names, space = keys_for(what, keys, self._home), self._space_in_memory(what)
+        found = _native.load_at_once(space, what, kind, names) if space else None
+        return what, names, found and _rules.by_typed_keys(what, found)
+
+    def _load(self, cls: type[T], names: list[str]) -> Steps[dict[Any, T]]:
+        return (yield from _rules.load(cls, (yield from self._scope(cls)), names))
+
+    def _space_in_memory(self, cls: type[Object]) -> _native.Space | None:
+        """The space that has the objects of a class, if a call may read them there without any step."""
+        of = self._of
+        is_direct = isinstance(of, Part) and of.life.node and not (cls._dunlin_sharded or (cls._dunlin_transactional and running()))
+        return of.native if is_direct else None  # type: ignore[union-attr]
 
     def _now(self) -> _native.Space:
         return self._of.now() if isinstance(self._of, Part) else self._of
@@ -533,7 +554,7 @@ class Space:
 
     def _existing(self, what: type[T] | Ref[T], key: object, unique: dict[str, object]) -> T | None:
         """`get` for an object in memory. `_find` has the other cases, and reports what is wrong with the arguments."""
-        of, field = self._of, ""
+        field = ""
         cls: Any = what
         try:
             if isinstance(what, Ref) and key is None:
@@ -545,8 +566,8 @@ class Space:
                 key = cls._forms[field].codec.sought(checked(value, self._home) if field in cls._dunlin_referring else value)
             elif type(key) is not str or cls._dunlin_key_type is not str:
                 key = key_for(cls, key, self._home)
-            if isinstance(of, Part) and of.life.node and not (cls._dunlin_sharded or (cls._dunlin_transactional and running())):
-                found: T | None = of.native.existing(cls, cls._type, field, key)
+            if space := self._space_in_memory(cls):
+                found: T | None = space.existing(cls, cls._type, field, key)
                 return found
         except (TypeError, AttributeError, KeyError, ValueError, OverflowError):
             pass

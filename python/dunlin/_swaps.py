@@ -28,8 +28,7 @@ def _position(field: _native.Field, index: int) -> int:
     return index + field.size() if index < 0 else index
 
 
-def read_at(field: _native.Field, index: int) -> object:
-    native = field.state_at(index)
+def note_read(field: _native.Field, index: int, native: object) -> object:
     read, assigned = _recent(threading.get_ident(), field.identity())
     if assigned:
         read.clear()
@@ -42,20 +41,29 @@ def read_at(field: _native.Field, index: int) -> object:
     return native
 
 
-def assign_at(field: _native.Field, index: int, native: object) -> None:
+def note_assignment(field: _native.Field, index: int, native: object) -> list[int]:
+    """If it ends a swap, this returns the other positions of that."""
     read, assigned = _recent(threading.get_ident(), field.identity())
     at = _position(field, index)
     if at not in read:
-        field.set_at(index, native, [])
-        return
+        return []
     assigned[at] = _digest(native)
     ring = [at]  # each position has got the value of the next
     while assigned[ring[-1]] != read[at]:
         sources = [one for one in assigned if one not in ring and read[one] == assigned[ring[-1]]]
         if not sources:
-            field.set_at(index, native, [])
-            return
+            return []
         ring.append(sources[0])
-    field.set_at(index, native, ring[1:])
     for one in ring:
         read[one] = assigned.pop(one)
+    return ring[1:]
+
+
+def end_swap_of_fields(field: _native.Field, index: int, other: int, native: object) -> None:
+    """For flags, maximums and minimums, which an assignment cannot give their value back."""
+    assigned = field.field_at(other)
+    assigned.erase()
+    assigned.set(native)
+    low, high = sorted((_position(field, index), other))
+    field.move(high, low)
+    field.move(low + 1, high)

@@ -18,7 +18,6 @@ from ._plain import Secrets, plain, secrets_wanted
 from ._secrets import MARKER, refuse_marker
 from ._values import (
     Codec,
-    JsonCodec,
     Reference,
     Watched,
     codec_of,
@@ -65,11 +64,11 @@ class Table(_native.Table):
     def _column(self, name: str) -> tuple[str, Codec | None, object, bool]:
         form, declared, is_referring = self._forms[name], self._declared[name], name in self._class._dunlin_referring
         codec = None if form.has_secret or declared.convert else _codec_for(form)
-        if isinstance(form.codec, JsonCodec):  # see ValueForm.state_of
-            codec = None
         if codec and is_referring and not isinstance(inside_optional(codec) or codec, Reference):  # its copy keeps them
             codec = None
-        return name, codec, form.watched.default if isinstance(form, ValueForm) else None, is_referring
+        if isinstance(form, ValueForm):
+            return name, codec, form.watched.default, is_referring or form.has_other_blank
+        return name, codec, None, is_referring
 
     def new_row(self, values: dict[str, object], space: str) -> _native.Values:
         """With the defaults, and the results of the factories."""

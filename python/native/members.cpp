@@ -25,14 +25,6 @@ public:
         if (!place || !*place) throw nb::type_error("this descriptor is not complete");
         return *place;
     }
-    /// Null if it is not set.
-    nb::object find(nb::handle instance) {
-        auto* const member = member_in(instance);
-        auto value =
-            nb::steal(member ? PyMember_GetOne(reinterpret_cast<char const*>(instance.ptr()), member) : nullptr);
-        if (!value.is_valid()) PyErr_Clear();
-        return value;
-    }
     /// For a new instance.
     void fill(nb::handle instance, nb::object value) {
         auto** const place = place_in(instance);
@@ -183,14 +175,20 @@ any_field const* field_with(nb::handle object, field_form::member const* member)
     return !std::less()(member, all.data()) && std::less()(member, all.data() + all.size()) ? f : nullptr;
 }
 
-/// False for an element, whose origin is its collection.
-bool is_object_of_main(nb::handle instance) {
-    auto const origin = origin_slot.find(instance);
-    if (!origin.is_valid()) return true;
-    nb::handle const in = PyTuple_GET_ITEM(origin.ptr(), 0);
+nb::handle main_name, origin_name;
+
+/// What it was read from (python/dunlin/_origins.py), or None.
+nb::object parent_of(nb::handle value) {
+    auto const origin = nb::getattr(value, origin_name, nb::none());
+    return origin.is_none() ? origin : nb::borrow(PyTuple_GET_ITEM(origin.ptr(), 0));
+}
+
+nb::object home_of(nb::handle value) {
     static auto const space_type = nb::type<held<dynamic_objects>>();
-    return in.is_none() ||
-           (in.type().is(space_type) && nb::inst_ptr<held<dynamic_objects>>(in)->space_name() == "main");
+    auto above = nb::borrow(value);
+    while (!above.is_none() && !above.type().is(space_type)) above = parent_of(above);
+    auto const name = above.is_none() ? "main" : nb::inst_ptr<held<dynamic_objects>>(above)->space_name();
+    return name == "main" || name.find('#') != name.npos ? nb::borrow(main_name) : nb::str(name.data(), name.size());
 }
 
 void require_not_gone(nb::handle instance) {
@@ -239,7 +237,7 @@ PyObject* get_value(PyObject* self, PyObject* instance, PyObject*) {
         auto const object = field_slot.get(instance);
         auto const* const member = member_of<value_member>(self);
         auto const* const f = field_with(object, member);
-        if (!f || (nb::inst_ptr<value_member>(self)->has_references && !is_object_of_main(instance)))
+        if (!f || (nb::inst_ptr<value_member>(self)->has_references && !home_of(instance).is(main_name)))
             return nb::handle(self).attr("read")(nb::handle(instance)).release().ptr();
         auto const make = [&](bool& keeps) {
             encoder bytes;
@@ -276,7 +274,17 @@ void share_between_threads([[maybe_unused]] nb::handle object) {
 }
 } // namespace
 
+std::optional<any_field> field_from(nb::handle space, nb::handle instance) {
+    if (!parent_of(instance).is(space)) return std::nullopt;
+    auto const object = field_slot.get(instance);
+    auto const* const field = as_field(object);
+    return field ? std::optional(*field) : std::nullopt;
+}
+
 void bind_members(nb::module_& m) {
+    main_name = checked_object(PyUnicode_InternFromString("main")).release();
+    origin_name = checked_object(PyUnicode_InternFromString("_dunlin_read_from")).release();
+    m.def("home_of", home_of, nb::arg().none());
     m.def("instances", instances_around);
     m.def("instances_by_key", instances_by_key);
     m.def("require_not_gone", require_not_gone);

@@ -9,6 +9,9 @@ namespace dunlin::python {
 /// An instance of a subclass of dunlin.Object, for an opened object. `origin` is (its space, 0).
 nb::object make_instance(nb::handle cls, any_field field, nb::handle origin);
 
+/// The field of an instance that this space has given. Empty for any other.
+std::optional<any_field> field_from(nb::handle space, nb::handle instance);
+
 /// Gives a list.
 for_python later_fields(std::vector<any_field> all);
 nb::object key_of(any_field const& f);

@@ -56,6 +56,25 @@ std::vector<bytes_view> views_of(nb::tuple const& keys) {
     return all;
 }
 
+/// load() for objects in memory. None if it must wait.
+nb::object load_at_once(nb::pointer_and_handle<space_handle> in, nb::type_object const& cls, dynamic_type type,
+                        nb::list const& given) {
+    nb::tuple const kept(given); // another thread may change the list
+    auto const keys = views_of(kept);
+    auto found =
+        at_once(*in.p, [&](dynamic_objects const& all) { return rules::load_at_once(all.space(), type, keys); });
+    if (!found) return nb::none();
+    nb::dict by_key;
+    auto const origin = nb::make_tuple(in.h, 0);
+    for (auto& one : *found) {
+        if (one.is_empty()) continue;
+        auto field = in.p->with(dynamic_field(std::move(one), type.form()));
+        auto const key = key_of(field);
+        by_key[key] = make_instance(cls, std::move(field), origin);
+    }
+    return by_key;
+}
+
 template <class T> void bind_reads(nb::module_& m) {
     m.def("get", [](held<T> const& of, dynamic_type type, nb::handle sought, bool may_miss) {
         auto const get = getter_of(type, sought);
@@ -66,9 +85,6 @@ template <class T> void bind_reads(nb::module_& m) {
         nb::tuple const kept(given); // another thread may change the list
         auto const keys = views_of(kept);
         auto const convert = [of, type](std::vector<pinned> found) { return as_fields(of, type, std::move(found)); };
-        if constexpr (std::same_as<T, dynamic_objects>)
-            if (auto found = at_once(of, [&](T const& all) { return rules::load_at_once(all.space(), type, keys); }))
-                return operation(convert(std::move(*found))());
         auto const make = [&](query_scope const& in) { return rules::load(in, type, {keys.begin(), keys.end()}); };
         return spawning(of, make, convert);
     });
@@ -106,21 +122,34 @@ template <class T, class Make, class Convert> nb::object writing(held<T> const& 
     return nb::cast(spawning(of, make, convert).as_change(of.space_name()));
 }
 
+std::optional<write_result> write_at_once(space_handle const& in, write_request const& r) {
+    bool must_wait = false;
+    auto const write = [&](dynamic_objects const& all) {
+        auto done = service::in_space::write_at_once(all.space(), r);
+        must_wait = !done;
+        return done;
+    };
+    return in.change(write, must_wait);
+}
+
+/// update() for an instance of this space. None if it is of another one, or if the call must wait.
+nb::object update_at_once(nb::pointer_and_handle<space_handle> in, nb::handle instance, service::draft const& values) {
+    auto const field = field_from(in.h, instance);
+    if (!field) return nb::none();
+    auto done = write_at_once(*in.p, request_of("update", field->get().key(), values, field->get().life()));
+    if (!done) return nb::none();
+    return make_instance(instance.type(), in.p->with(dynamic_field(std::move(done->object), values.type.form())),
+                         nb::make_tuple(in.h, 0));
+}
+
 /// Returns the result if nothing must wait, and otherwise an operation. With `sought`, it is get_or_create().
 template <class T> nb::object write_one(held<T> const& of, std::string const& how, std::string const& key,
                                         service::draft const& values, life_id life, nb::handle sought) {
     auto const type = values.type;
     auto r = request_of(how, key, values, life);
     if (!sought.is_none()) service::share_life(r);
-    if constexpr (std::same_as<T, dynamic_objects>) {
-        bool must_wait = false;
-        auto const at_once = [&](T const& all) {
-            auto done = service::in_space::write_at_once(all.space(), r);
-            must_wait = !done;
-            return done;
-        };
-        if (auto done = of.change(at_once, must_wait)) return as_written(of, type, std::move(*done))();
-    }
+    if constexpr (std::same_as<T, dynamic_objects>)
+        if (auto done = write_at_once(of, r)) return as_written(of, type, std::move(*done))();
     auto const get = sought.is_none() ? nullptr : getter_of(type, sought);
     auto const make = [&](query_scope const& in) {
         return get ? service::write_unless_found(in, std::move(r), std::bind_front(get, in))
@@ -290,6 +319,8 @@ void bind_rules(nb::module_& m) {
     bind_writes<dynamic_objects>(m);
     bind_writes<sharded>(m);
     bind_writes<query_scope>(m);
+    m.def("load_at_once", load_at_once);
+    m.def("update_at_once", update_at_once);
     bind_methods(m);
     bind_checks(m);
     m.def("refuse_checked_update", [](service::draft const& values, held<dynamic_query> const& query) {

@@ -14,6 +14,7 @@ field_content read_content(any_field const& owner, dynamic_field const& field, s
     auto const letter = letter_of(form);
     field_content state;
     if (letter == '{') {
+        state.parts.reserve(form.members.size());
         for (auto const& member : form.members) state.parts.push_back(read_content(owner, field[member], fields));
     } else if (letter == 'M') {
         state.values = field.values();
@@ -91,6 +92,15 @@ field_state read_state(any_field const& owner, dynamic_field const& field) {
 nb::object from_state(field_form const& form, field_state const& state) {
     auto const* next = state.fields.data();
     return from_content(form, state.content, next);
+}
+
+std::vector<nb::object> member_states(field_form const& form, field_state const& state) {
+    auto const* next = state.fields.data();
+    std::vector<nb::object> all;
+    all.reserve(form.members.size());
+    for (auto const& member : form.members)
+        all.push_back(from_content(*member.form, state.content.parts[all.size()], next));
+    return all;
 }
 
 field_content to_state(field_form const& form, nb::handle from) {

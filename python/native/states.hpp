@@ -27,6 +27,8 @@ struct field_state {
 /// It needs the lock. `owner` is any field of the same node.
 field_state read_state(any_field const& owner, dynamic_field const& field);
 nb::object from_state(field_form const& form, field_state const& state);
+/// The same for each member of a struct.
+std::vector<nb::object> member_states(field_form const& form, field_state const& state);
 /// These three refuse a value that a field would refuse, so that no write stops halfway.
 field_content to_state(field_form const& form, nb::handle from);
 dynamic_value storable_value(char kind, nb::handle from);

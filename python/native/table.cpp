@@ -11,9 +11,9 @@ namespace {
 struct table {
     struct column {
         nb::handle name;
-        codec const* of;  // of its value, or of the elements of its set or list; may be null
-        nb::handle empty; // the native of its default, or None
-        bool has_references;
+        codec const* of;   // of its value, or of the elements of its set or list; may be null
+        nb::handle empty;  // the native of its default, or None
+        bool is_only_read; // the subclass converts what is written
     };
     nb::handle self;
     dynamic_type type;
@@ -36,7 +36,7 @@ std::optional<field_content> single_value(table const& t, std::size_t at, nb::ha
     auto const& form = *t.type.form().members[at].form;
     bool const is_marked = PyLong_Check(value.ptr()) && !PyLong_CheckExact(value.ptr()) && !PyBool_Check(value.ptr());
     bool const is_single = std::string_view("RXNFC").find(service::letter_of(form)) != std::string_view::npos;
-    if (!t.columns[at].of || t.columns[at].has_references || !is_single || is_marked || value.is(t.marker))
+    if (!t.columns[at].of || t.columns[at].is_only_read || !is_single || is_marked || value.is(t.marker))
         return std::nullopt;
     try {
         field_content content{{t.columns[at].of->write(value, codec::writing::stored)}, {}};
@@ -76,12 +76,23 @@ nb::object copy_of(table::column const& column, char letter, nb::handle state) {
     return letter == 'S' ? nb::object(nb::set(all)) : all;
 }
 
-/// Adds the fields of an object, which has this state, to `copy`.
-nb::dict add_copies(table const& t, nb::handle object, nb::dict const& state, nb::dict copy) {
+/// `field` is a Field, or a Snapshot (python/dunlin/_snapshot.py).
+std::vector<nb::object> states_in(table const& t, nb::handle field) {
+    if (any_field* f = nullptr; nb::try_cast(field, f) && f && &f->get().form() == &t.type.form())
+        return member_states(t.type.form(),
+                             f->read([&](dynamic_field const& d) { return d.require_not_gone(), read_state(*f, d); }));
+    auto const state = field.attr("state")();
+    std::vector<nb::object> all;
+    for (auto const& column : t.columns) all.push_back(state.is_none() ? state : state.attr("get")(column.name));
+    return all;
+}
+
+/// Adds the fields of an object to `copy`.
+nb::dict add_copies(table const& t, nb::handle object, nb::handle field, nb::dict copy) {
+    auto const states = states_in(t, field);
     for (std::size_t at = 0; at < t.columns.size(); ++at) {
         auto const& column = t.columns[at];
-        auto* const found = PyDict_GetItem(state.ptr(), column.name.ptr());
-        nb::handle const part = found ? found : Py_None;
+        auto const& part = states[at];
         nb::object value;
         try {
             if (column.of) value = copy_of(column, service::letter_of(*t.type.form().members[at].form), part);

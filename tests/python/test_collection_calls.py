@@ -210,3 +210,15 @@ def test_new_takes_the_values_of_its_element(node):
 def test_a_lookup_in_a_map_is_no_change(node):
     board = node.create(Board, names={"a": "b"})
     assert node.transact(lambda: board.names["a"] + board.names.get("c", "d")) == "bd"
+
+
+@pytest.mark.parametrize("kind", [dunlin.Minimum[int], dunlin.Maximum[int]])
+def test_a_swap_of_best_values_loses_none(node, kind):
+    class Records(dunlin.Object):
+        best: List[kind]
+
+    x = node.create(Records, best=[1, 2, 3]).best
+    x[0], x[-1] = x[-1], x[0]
+    assert x == [3, 2, 1]
+    x[2], x[1] = x[1], x[2]
+    assert x == [3, 1, 2]

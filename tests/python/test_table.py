@@ -2,6 +2,7 @@
 
 import collections
 import copy
+import dataclasses
 import pickle
 import re
 from datetime import UTC, datetime, time, timedelta  # noqa: F401
@@ -252,7 +253,14 @@ def test_json_is_parsed_once_for_each_value(node):
     assert profile.data is None
 
 
+@dataclasses.dataclass(frozen=True)
+class Place:
+    row: int
+
+
 class Reading(dunlin.Object):
+    marks: tuple[int, ...]
+    place: Place
     data: dunlin.Json
     rights: Set[re.RegexFlag]
     by: dunlin.Ref[Member] | None
@@ -324,3 +332,18 @@ def test_a_transaction_may_assign_to_the_counter_of_an_element(node):
 def test_a_field_that_is_left_out_equals_its_default(node):
     goods = node.create(Goods, sizes=[{"label": "", "sold": 1}])
     assert node.update(goods, sizes=[{"sold": 1}]).sizes == [{"label": "", "sold": 1}]
+
+
+def test_a_tree_in_a_list_is_unchanged_if_its_items_are(node):
+    class Forest(dunlin.Object):
+        trees: List[dunlin.Tree[Size]]
+
+    forest = node.create(Forest, trees=[[{"key": "a"}, {"key": "b", "value": {"label": "S"}}]])
+    forest.trees[0].move("b", "a")
+    copy = plain(forest)
+    assert node.update(forest, **copy) == copy
+    for item, change in (0, {"value": {"label": "M"}}), (1, {"parent": None}):
+        changed = plain(forest)
+        changed["trees"][0][item] |= change
+        with pytest.raises(TypeError, match="two nodes"):
+            node.update(forest, **changed)

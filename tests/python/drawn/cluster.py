@@ -103,8 +103,10 @@ class Cluster:
         """A token covers only the changes of its own run, and what they follow. So each node first makes one."""
         for space in SPACES if len(self.sites) > 1 else ():
             for one, other in zip(self.sites, reversed(self.sites), strict=True):
+                one.names[space].ready()  # what it has just received may fill its small memory
                 one.names[space].open(one.names["Ballast"], "mark").turns += 1
                 other.names[space].reach(one.names[space].receipt().token, PATIENCE)
+                other.names[space].ready()
 
     def restart(self, site):
         note(f"# {site.name} restarts")

@@ -384,7 +384,9 @@ class Record(Field):
         names = [name for name, one in self.fields.items() if one.is_required or not step.one_in(3)]
         if self.lacks(()) and step.makes_mistake():
             names.remove(missing := step.pick(name for name in names if self.fields[name].is_required))
-            step.must_raise(dunlin.BadValue, *[dunlin.BadCall] * self.fields[missing].is_unique)
+            field = self.fields[missing]
+            has_default = field.is_unique and field.empty and "required" not in field.declaration  # its first choice
+            (step.may_raise if has_default else step.must_raise)(dunlin.BadValue, *[dunlin.BadCall] * field.is_unique)
         given = {name: self.fields[name].give(step) for name in names}
         state = self.initial | {name: value for name, (_, value) in given.items()}
         return {name: text for name, (text, _) in given.items()}, state
