@@ -239,7 +239,6 @@ void bind_values(nb::module_& m) {
     m.def(
         "encode", [](char kind, nb::handle value) { return later_bytes(to_value(kind, value).bytes())(); }, nb::arg(),
         nb::arg().none());
-    m.def("decode", [](char kind, nb::bytes const& bytes) { return from_value({kind, string_of(bytes)}); });
     m.def("as_json", [](char kind, nb::bytes const& bytes) {
         boost::json::value shown;
         value_to_json(kind, string_of(bytes), shown);
