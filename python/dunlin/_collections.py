@@ -640,7 +640,7 @@ class List(_Collection, MutableSequence[T]):
         value = next(self._copies([self._field.state_at(_index(index))]))
         if self._element.is_value:
             with contextlib.suppress(BadValue):  # its type may not take a stored value any more
-                note_read(self._field, _index(index), self._element.codec.to_native(value))
+                note_read(self._field, _index(index), (self._element.codec.to_native(value),))
         return value
 
     def __setitem__(self, index: int | slice, value: Any) -> None:
@@ -648,12 +648,12 @@ class List(_Collection, MutableSequence[T]):
             self._field.change_slice(index, tuple(map(self._codec().to_native, read_once(value))))
         elif isinstance(self._element, Watched):
             native = self._element.assigned(value)
-            self._field.set_at(_index(index), native, note_assignment(self._field, _index(index), native))
+            self._field.set_at(_index(index), native, list(note_assignment(self._field, _index(index), native)))
         elif self._element.is_value:
             native = self._element.codec.to_native(value)
-            if len(others := note_assignment(self._field, _index(index), native)) == 1:
+            if others := note_assignment(self._field, _index(index), (native,)):
                 with one_step(self):
-                    end_swap_of_fields(self._field, _index(index), others[0], native)
+                    end_swap_of_fields(self._field, _index(index), others)
             else:
                 self._element.assign(self._field.field_at(_index(index)), value)
         else:

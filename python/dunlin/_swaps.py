@@ -6,7 +6,9 @@ element its value back, and moves the elements. At this node, the list reads the
 """
 
 import functools
+import itertools
 import threading
+from typing import Any
 
 from . import _native
 
@@ -21,7 +23,8 @@ def _recent(thread: int, identity: int) -> tuple[dict[int, object], dict[int, ob
 
 
 def _digest(native: object) -> object:
-    return hash(native) if isinstance(native, str | bytes) else repr(native)
+    """A tuple has the native of a field, which end_swap_of_fields() needs whole."""
+    return native if isinstance(native, tuple) else hash(native) if isinstance(native, str | bytes) else repr(native)
 
 
 def _position(field: _native.Field, index: int) -> int:
@@ -41,29 +44,31 @@ def note_read(field: _native.Field, index: int, native: object) -> object:
     return native
 
 
-def note_assignment(field: _native.Field, index: int, native: object) -> list[int]:
-    """If it ends a swap, this returns the other positions of that."""
+def note_assignment(field: _native.Field, index: int, native: object) -> dict[int, Any]:
+    """If it ends a swap, this returns the other positions of that, with the digests that they had."""
     read, assigned = _recent(threading.get_ident(), field.identity())
     at = _position(field, index)
     if at not in read:
-        return []
+        return {}
     assigned[at] = _digest(native)
     ring = [at]  # each position has got the value of the next
     while assigned[ring[-1]] != read[at]:
         sources = [one for one in assigned if one not in ring and read[one] == assigned[ring[-1]]]
         if not sources:
-            return []
+            return {}
         ring.append(sources[0])
+    others = {one: read[one] for one in ring[1:]}
     for one in ring:
         read[one] = assigned.pop(one)
-    return ring[1:]
+    return others
 
 
-def end_swap_of_fields(field: _native.Field, index: int, other: int, native: object) -> None:
+def end_swap_of_fields(field: _native.Field, index: int, others: dict[int, tuple[object]]) -> None:
     """For flags, maximums and minimums, which an assignment cannot give their value back."""
-    assigned = field.field_at(other)
-    assigned.erase()
-    assigned.set(native)
-    low, high = sorted((_position(field, index), other))
-    field.move(high, low)
-    field.move(low + 1, high)
+    for position, (native,) in others.items():
+        assigned = field.field_at(position)
+        assigned.erase()
+        assigned.set(native)
+    for low, high in map(sorted, itertools.pairwise([_position(field, index), *others])):
+        field.move(high, low)
+        field.move(low + 1, high)

@@ -222,3 +222,7 @@ def test_a_swap_of_best_values_loses_none(node, kind):
     assert x == [3, 2, 1]
     x[2], x[1] = x[1], x[2]
     assert x == [3, 1, 2]
+    x[0], x[1], x[2] = x[1], x[2], x[0]
+    assert x == [1, 2, 3]
+    x[0], x[1], x[2] = x[2], x[0], x[1]
+    assert x == [3, 1, 2]
