@@ -74,6 +74,10 @@ public:
                                                   : parts_of_source(call_, from, space_);
         object_source source{parts, name_of, type_, node ? &*node : nullptr, begin_type};
         if (tables_) source.describe_type = std::bind_front(&sql_export::begin_type, &*tables_);
+        if (has_snapshots_)
+            source.describe_type = [this](auto& space, auto& type, auto&, auto&, dunlin::type_registry const& known) {
+                write(schema_line_for(space, type, known));
+            };
         read_objects(source, [this](stored_object& o) { write(o); });
         if (!has_space)
             throw std::runtime_error("there is no space '" + space_ + "'; `dunlin status` lists the spaces");

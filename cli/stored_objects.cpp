@@ -5,7 +5,9 @@
 #include <dunlin/crdt/bytes/digits.hpp>
 #include <dunlin/crdt/json/json_text.hpp>
 #include <dunlin/lib/any_objects.hpp>
+#include <dunlin/lib/space/core/object/programs.hpp>
 #include <dunlin/lib/space/core/object/snapshots.hpp>
+#include <dunlin/lib/type_check.hpp>
 
 namespace cli {
 
@@ -213,16 +215,19 @@ void read_objects(object_source const& from, std::function<void(stored_object&)>
 }
 
 std::string snapshot_line(stored_object const& o) {
-    json::object fields;
-    for (auto const& one : *o.itself->undeclared()) {
-        if (!one.type->live(one.value) || dunlin::is_own_field(*one.name)) continue;
-        auto& kinds = fields.emplace(dunlin::json_name(*one.name), json::object()).first->value();
-        kinds.get_object()[dunlin::json_name(one.type->kind())] = "";
-    }
+    json::array fields;
+    for (auto const& one : *o.itself->undeclared())
+        if (one.type->live(one.value) && !dunlin::is_own_field(*one.name))
+            fields.emplace_back(dunlin::json_name(*one.name));
     auto const snapshot = dunlin::to_base64(dunlin::snapshot_bytes(*o.itself));
     return dunlin::json_text(json::object{
                {"space", o.name}, {"type", o.type}, {"key", o.key}, {"fields", fields}, {"snapshot", snapshot}}) +
            "\n";
+}
+
+std::string schema_line_for(std::string const& space, std::string const& type, dunlin::type_registry const& known) {
+    auto const schema = dunlin::fields_json(known.kinds(), known.cluster().known_lacks());
+    return dunlin::json_text(json::object{{"space", space}, {"type", type}, {"schema", schema}}) + "\n";
 }
 
 std::string exported_line(std::string const& space, stored_object& o) {

@@ -37,9 +37,11 @@ struct stored_object {
 
 void read_objects(object_source const& from, std::function<void(stored_object&)> const& take);
 
-/// A line of JSON with the kinds of the fields that have values, and the snapshot in base64. A program reads that with
+/// A line of JSON with the names of the fields that have values, and the snapshot in base64. A program reads that with
 /// its own types (lib/type_check.hpp).
 std::string snapshot_line(stored_object const& o);
+/// The line before those of each type. Its member "schema" is for hidden_fields().
+std::string schema_line_for(std::string const& space, std::string const& type, dunlin::type_registry const& known);
 /// The line of JSON that an import takes, for an object in this space. It takes the value away.
 std::string exported_line(std::string const& space, stored_object& o);
 

@@ -36,35 +36,36 @@ public:
     latest(latest&& other)
         : register_body(other.is_attached() ? static_cast<register_body&&>(latest())
                                             : static_cast<register_body&&>(other)),
-          value_(other.is_attached() ? T(other.value_) : T(std::move(other.value_))) {}
+          value_(other.is_attached() ? T(other.value()) : T(std::move(other.value_))) {}
 
     latest& operator=(value_to_write<T> v) {
         write_to(value_, T(v));
         return *this;
     }
-    latest& operator=(latest const& other) { return *this = other.value_; }
+    latest& operator=(latest const& other) { return *this = other.value(); }
     /// Removes the value; reads give T().
     void reset() {
         require_permit();
         reset_of(value_);
     }
-    T const& value() const { return value_; }
-    operator T const&() const { return value_; }
-    T const* operator->() const { return &value_; }
+    /// Throws bad_struct if another version of the program has replaced it by a value of another type.
+    T const& value() const { return require_readable(), value_; }
+    operator T const&() const { return value(); }
+    T const* operator->() const { return &value(); }
     friend bool operator==(latest const& x, latest const& y) requires requires(T const& v) { v == v; }
-    { return x.value_ == y.value_; }
+    { return x.value() == y.value(); }
     template <not_a_field U> friend bool operator==(latest const& x, U const& y) requires requires(T const& v) {
         v == y;
     }
-    { return x.value_ == y; }
+    { return x.value() == y; }
     /// For classes only: a latest<T> of a number is converted to T and then compared.
     friend auto operator<=>(latest const& x,
                             latest const& y) requires(std::is_class_v<T>&& requires(T const& v) { v <=> v; }) {
-        return x.value_ <=> y.value_;
+        return x.value() <=> y.value();
     }
     template <not_a_field U> friend auto
     operator<=>(latest const& x, U const& y) requires(std::is_class_v<T>&& requires(T const& v) { v <=> y; }) {
-        return x.value_ <=> y;
+        return x.value() <=> y;
     }
 
     static type_ops const& of();

@@ -2,6 +2,7 @@
 #include "list_elements.hpp"
 #include "sequence/difference.hpp"
 #include "type/applying.hpp"
+#include "type/kept_members.hpp"
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 #include <charconv>
@@ -129,8 +130,9 @@ void list_body::replace_values(std::size_t at, std::size_t count, std::span<std:
 
 void list_body::set_bytes(std::size_t at, bytes_view value) {
     check_position(at, 1);
+    auto const whole = elements_->kind == 'v' ? with_kept_members('v', bytes(at), value) : std::string();
     touch();
-    elements_->changing().set(at, value);
+    elements_->changing().set(at, whole.empty() ? value : whole);
 }
 
 bytes_view list_body::bytes(std::size_t at) const { return elements_->value_at(at); }

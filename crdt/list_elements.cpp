@@ -67,6 +67,8 @@ std::int64_t list_body::record::lease_ms(header&, std::uint32_t writer, std::uin
     return h ? h->up->lease_ms(*h, writer, stamp) : never_ms;
 }
 
+field_place list_body::record::place_of(header&, unsigned member) { return of.list->place_below(of.child, member); }
+
 bool list_body::record::schema_has(header&, std::string_view type, std::uint32_t id) {
     return of.list->is_attached() && of.list->head().up->schema_has(of.list->head(), type, id);
 }

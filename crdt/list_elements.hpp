@@ -76,6 +76,7 @@ struct list_body::record final : owner {
     void announced(header&) override;
     void adds_to_value(header&) override;
     bool is_transactional(header&) override;
+    field_place place_of(header&, unsigned member) override;
     bool schema_has(header&, std::string_view type, std::uint32_t id) override;
     writers const* writer_ids(header&) override;
     std::size_t path_bytes(header&) override;

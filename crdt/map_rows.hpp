@@ -166,6 +166,7 @@ public:
         if (of->is_attached()) of->head().up->adds_to_value(of->head());
     }
     bool is_transactional(header&) override { return of->is_attached() && of->head().up->is_transactional(of->head()); }
+    field_place place_of(header&, unsigned member) override { return of->place_below(&child, member); }
     bool schema_has(header&, std::string_view type, std::uint32_t id) override {
         return of->is_attached() && of->head().up->schema_has(of->head(), type, id);
     }

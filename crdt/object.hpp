@@ -78,6 +78,16 @@ concept names_its_home = std::same_as<decltype(T::home), sharded_in const>;
 template <class T> constexpr char const* home_of = nullptr;
 template <names_its_home T> constexpr char const* home_of<T> = T::home.name;
 
+/// `static constexpr dunlin::dropped_names dropped{"price, place.town"};` says that a struct gives up the values that
+/// were stored under these names (docs/guides/changes.md).
+struct dropped_names {
+    char const* names;
+};
+template <class T> constexpr char const* dropped_by = "";
+template <class T>
+requires std::same_as<decltype(T::dropped), dropped_names const>
+constexpr char const* dropped_by<T> = T::dropped.names;
+
 template <class T> constexpr bool is_listed = !std::is_same_v<std::remove_cv_t<decltype(fields_of<T>)>, std::nullptr_t>;
 template <class T>
 concept described = is_listed<T> || requires(T const* p) {
@@ -234,7 +244,7 @@ template <class T> struct_ops const& struct_of() {
                   "unreachable, so move the counter to an object without an expiry");
     static auto const& one = new_struct_ops(
         public_name<T>(), sizeof(T), [](void* at) { new (at) T; }, [](void* v) { static_cast<T*>(v)->~T(); },
-        add_members<T>, keys_of_type<T> == key_form::sequence ? "digits sequence" : key_words<T>());
+        add_members<T>, keys_of_type<T> == key_form::sequence ? "digits sequence" : key_words<T>(), dropped_by<T>);
     return one;
 }
 

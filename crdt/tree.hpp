@@ -44,7 +44,7 @@ template <class V> class tree : public map_body {
         };
         static auto const& one = new_struct_ops(
             tree_shape::struct_name(ops_of<V>()).c_str(), sizeof(parts), [](void* at) { new (at) parts; },
-            [](void* v) { static_cast<parts*>(v)->~parts(); }, add, "");
+            [](void* v) { static_cast<parts*>(v)->~parts(); }, add, "", "");
         return one;
     }
     tree_shape shape() const { return tree_shape(look(tree_shape::only_key)); }

@@ -4,7 +4,8 @@
 #include "../crdt/ephemeral.hpp"
 #include "../crdt/flag.hpp"
 #include "../crdt/map.hpp"
-#include "../crdt/type/description.hpp"
+#include "../crdt/type/kept_members.hpp"
+#include "../crdt/type/peer_rules.hpp"
 #include "../crdt/type/register_ops.hpp"
 #include "../crdt/type/shown_value.hpp"
 #include "../net/explain.hpp"
@@ -149,8 +150,34 @@ std::string dynamic_field::key_bytes(dynamic_value const& v) const {
 
 std::string const& dynamic_field::allowed_bytes(dynamic_value const& v) const {
     auto const& bytes = v.bytes_of_kind(form_->value_kind);
-    if (checked_) checked_->check(held().type()->name, bytes);
+    if (member_ && member_->is_checked) member_->check(holder_->name, bytes);
+    if (auto const at = place_for_peers(); at.peers)
+        at.peers->check(at.type->name, member_->stored_name, member_->id, member_->rules, bytes);
     return bytes;
+}
+
+dynamic_field::member_place dynamic_field::place_for_peers() const {
+    auto const* const peers = held().type()->peers;
+    if (!member_ || !peers || !peers->has_demands()) return {};
+    member_place found{peers, holder_, member_};
+    for (auto const* above = member_->form; above != form_; above = above->child) found.level += above->value_kind != 0;
+    return found;
+}
+
+bool dynamic_field::lacks_value(field_form::member const& m) const {
+    return m.is_needed && path_.empty() && !held().made_by()->has_value(held().value(), m.id) && pinned::exists();
+}
+
+bool dynamic_field::is_readable() const {
+    return (form().ops->kind()[0] != 'R' || register_ops::is_readable(look())) && !(member_ && lacks_value(*member_));
+}
+
+void dynamic_field::require_readable(field_form::member const* m, field_form const& of, void const* field) const {
+    if (of.ops->kind()[0] == 'R') register_ops::require_readable(field);
+    if (!m || !m->is_needed || of.ops->live(field) || !lacks_value(*m)) return;
+    throw_bad_struct(printable(held().type()->name + "." + m->name) + " of the key '" + printable(key()) +
+                     "' has no value yet; assign it, or " +
+                     (m->description->has_factory ? "call backfill() for this field" : "give the field a default"));
 }
 
 dynamic_field dynamic_field::below(std::variant<std::string, list_cursor> element) const {
@@ -165,7 +192,8 @@ dynamic_field dynamic_field::operator[](field_form::member const& m) const {
     auto inner = *this;
     inner.offset_ += m.offset;
     inner.form_ = m.form;
-    inner.checked_ = m.is_checked ? &m : nullptr;
+    inner.member_ = &m;
+    inner.holder_ = form_;
     return inner;
 }
 
@@ -191,6 +219,8 @@ dynamic_field dynamic_field::frozen() const {
     if (!path_.empty()) throw_bad_call("only a whole object has a snapshot");
     dynamic_field copy(pinned::frozen(), form());
     copy.offset_ = offset_;
+    copy.member_ = member_;
+    copy.holder_ = holder_;
     return copy;
 }
 
@@ -272,12 +302,15 @@ static char put_single_value(field_form const& form, void const* field, encoder&
 
 void dynamic_field::require_own_default() const {
     if (form().has_default) require_tied_object();
+    require_readable(member_, form(), look());
 }
 
 dynamic_value dynamic_field::get() const {
     encoder out;
-    auto const kind = put_single_value(form(), look(), out);
-    require_own_default();
+    auto const* const field = look();
+    auto const kind = put_single_value(form(), field, out);
+    if (form().has_default) require_tied_object();
+    require_readable(member_, form(), field);
     return {kind, out.take()};
 }
 
@@ -291,6 +324,7 @@ bool dynamic_field::has_bytes(bytes_view bytes) const {
 char dynamic_field::put_value_of(field_form::member const& m, encoder& out) const {
     auto const* const field = look(*m.form->ops, &m);
     if (tie_.had_values && m.form->has_default && !m.form->ops->live(field)) require_tied_object();
+    require_readable(&m, *m.form, field);
     return put_single_value(*m.form, field, out);
 }
 
@@ -302,7 +336,11 @@ bool dynamic_field::set(dynamic_value const& v) const {
     if (letter == 'D') return as<disable_wins_flag>() = v.as<bool>(), true;
     if (letter == 'T') return static_cast<ephemeral_ops const*>(form_->ops)->say(reach(), bytes), true;
     if (letter == 'P') return static_cast<register_ops const*>(form_->ops)->announce(reach(), bytes), true;
-    return static_cast<register_ops const*>(form_->ops)->offer(reach(), bytes);
+    auto const& ops = *static_cast<register_ops const*>(form_->ops);
+    auto* const field = reach();
+    return member_ && member_->has_members
+               ? ops.offer(field, ops.keeping_members(field, bytes, &member_->description->value))
+               : ops.offer(field, bytes);
 }
 
 // ---- sets and maps
@@ -371,7 +409,7 @@ bool dynamic_field::remove(dynamic_value const& v) const {
 bool dynamic_field::insert(dynamic_value const& v) const {
     auto const letter = require_kind("SGW", "insert a value without a position");
     auto const key = key_bytes(v);
-    if (checked_) allowed_bytes(v);
+    allowed_bytes(v);
     if (letter == 'G' && contains(v)) return false;
     return with_set(letter, reach(),
                     [&]<class Door>(auto& s, std::type_identity<Door>) { return (s.*&Door::insert_bytes)(key); });
@@ -393,7 +431,9 @@ dynamic_value dynamic_field::value_at(std::size_t position) const {
 
 void dynamic_field::set_at(std::size_t position, dynamic_value const& v) const {
     require_kind(form().child ? "" : "L", "set the value at a position");
-    auto const& bytes = allowed_bytes(v);
+    auto bytes = allowed_bytes(v);
+    if (member_ && member_->has_members)
+        bytes = with_kept_members(v.kind(), value_at(position).bytes(), bytes, &member_->description->value);
     (static_cast<list_body*>(reach())->*&list_door::set_bytes)(position, bytes);
 }
 

@@ -72,6 +72,16 @@ public:
     /// Throws invalid_value if a change of it would begin an object or an element without a field that is required, or
     /// has a factory.
     void require_first_values() const;
+    /// False if reading this value would throw bad_struct: see latest::value() and field_form::member::is_needed.
+    bool is_readable() const;
+    /// The member that it is, or lies in. `peers` is null unless their programs have rules that ours lacks.
+    struct member_place {
+        peer_rules const* peers = nullptr;
+        field_form const* type = nullptr;
+        field_form::member const* member = nullptr;
+        std::size_t level = 0; // the maps between the two
+    };
+    member_place place_for_peers() const;
     /// False for a field or an element.
     bool is_object() const { return path_.empty() && !form().members.empty(); }
     /// Equal for two names of the same field on this node, and almost never otherwise.
@@ -103,7 +113,8 @@ public:
     // ---- one value
     /// The value of a counter, a flag, a latest, a maximum, a minimum, an ephemeral, or a name in a presence.
     dynamic_value get() const;
-    /// Throws not_found if get() would show a default only because its object is gone: see pinned::tied().
+    /// Throws not_found if get() would show a default only because its object is gone: see pinned::tied(). Throws
+    /// bad_struct unless it is_readable().
     void require_own_default() const;
     /// True if a latest has these bytes. It copies nothing.
     bool has_bytes(bytes_view bytes) const;
@@ -155,7 +166,8 @@ private:
         std::variant<std::string, list_cursor> element;
     };
     field_form const* form_ = nullptr;
-    field_form::member const* checked_ = nullptr; // the last member on the way, if it refuses some values
+    field_form::member const* member_ = nullptr; // the last one on the way
+    field_form const* holder_ = nullptr;         // the struct that has it
     std::vector<step> path_;
     std::size_t offset_ = 0; // behind the last step
 
@@ -166,6 +178,8 @@ private:
     void const* look(type_ops const& type, field_form::member const* inside) const;
     void* reach(type_ops const& type, field_form::member const* inside) const;
     std::string const& allowed_bytes(dynamic_value const& v) const;
+    bool lacks_value(field_form::member const& m) const;
+    void require_readable(field_form::member const* m, field_form const& of, void const* field) const;
     void require_unguarded() const;
     void require_member(field_form::member const& m) const;
     /// `letters`: the first letters of the kinds that can do `what`. Returns that of this field.

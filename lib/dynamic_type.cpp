@@ -7,8 +7,10 @@
 #include "../crdt/tree_shape.hpp"
 #include "../crdt/type/description_reader.hpp"
 #include "../crdt/type/index_values.hpp"
+#include "../crdt/type/kept_members.hpp"
 #include "../crdt/type/register_ops.hpp"
 #include "../crdt/type/shown_value.hpp"
+#include "../crdt/type/type_changes.hpp"
 #include "../net/explain.hpp"
 #include "error.hpp"
 #include <boost/json/value.hpp>
@@ -102,6 +104,9 @@ public:
             !problem.empty())
             fail("its default " + problem); // a default of zero is none for the register
         made.is_checked = said_.is_typed ? said_.value.has_limits() : said_.value.is_special();
+        made.is_needed = std::string_view("RXN").find(form.ops->kind()[0]) != std::string_view::npos &&
+                         (said_.has_factory || (said_.is_required && !said_.value.choices.empty()));
+        made.has_members = has_members(said_.value);
         made.description = std::make_shared<field_description>(said_);
         return made;
     }
@@ -138,6 +143,8 @@ private:
                 of.stored_name = word();
             else if (next == "was" || next == "was_raw")
                 rules.earlier.push_back(earlier(form, next == "was", identity));
+            else if (next == "was_alike")
+                require_same_meaning(value(), form);
             else
                 fail("its type has unexpected text after its end");
         }
@@ -163,11 +170,22 @@ private:
             std::string{char(rules.with_target), char(rules.is_paired), char(rules.is_searchable), char(rules.is_set)});
         of.rules = store_.keep(identity.take(), std::move(rules));
     }
+    void require_same_meaning(logical_type const& was, field_form const& now) const {
+        auto const& kind = now.ops->kind();
+        if (keeps_meaning(was, kind == "C"   ? logical_type{"int", 'i'}
+                               : kind == "A" ? logical_type{"string", 's'}
+                                             : said_.value))
+            return;
+        fail("it would misread the values of its earlier type, " + was.text() + "; " +
+             (was.kind == now.value_kind ? "" : "convert them with a function of your own, or ") +
+             "give the new field another name");
+    }
     earlier_type earlier(field_form const& now, bool converts, encoder& identity) {
         auto const was = value();
         identity.bytes(was.kind + was.sample());
         identity.bytes(converts ? now.ops->kind() + said_.value.sample() : "");
         if (!converts) return {was.kind};
+        require_same_meaning(was, now);
         char const kind = now.ops->kind() == "A" ? 's' : now.value_kind;
         return {was.kind, usual_conversion(was.kind, kind, said_.value.sample()),
                 usual_conversion(kind, was.kind, was.sample()), true};
@@ -328,6 +346,7 @@ std::string key_words_in(field_declaration const& f) {
            : f.type == "key<uuid>"     ? "uuid"
                                        : "";
 }
+bool is_dropped(field_declaration const& f) { return f.type.starts_with("dropped<") && f.type.ends_with('>'); }
 bool is_key(field_declaration const& f) { return !key_words_in(f).empty(); }
 
 /// As in a C++ struct, the members of a nested struct become members of the outer one.
@@ -339,7 +358,8 @@ std::vector<field_form::member> read_members(std::string const& type, std::vecto
     bool const is_typed = std::ranges::count(fields, "typed", &field_declaration::type) > 0;
     std::size_t offset = 0;
     for (auto const& f : fields) {
-        if (f.type == "erase_wins" || f.type == "transactional" || f.type == "typed" || is_key(f)) continue;
+        if (f.type == "erase_wins" || f.type == "transactional" || f.type == "typed" || is_key(f) || is_dropped(f))
+            continue;
         auto const where = "the field '" + printable(f.name) + "' of '" + printable(type) + "'";
         auto const add = [&](field_form::member m) {
             auto const& form = *m.form;
@@ -351,6 +371,7 @@ std::vector<field_form::member> read_members(std::string const& type, std::vecto
             if (all.size() == members_max) throw_bad_struct(where + ": a type has at most 1,023 fields");
             if (depth_of(form) >= depth_max) throw_bad_struct(where + ": its type is nested too deeply");
             m.offset = offset;
+            m.id = field_id(name, form.ops->kind());
             all.push_back(std::move(m));
             offset += (form.ops->size() + 7) / 8 * 8;
         };
@@ -360,9 +381,10 @@ std::vector<field_form::member> read_members(std::string const& type, std::vecto
         whole.name = f.name;
         if (whole.stored_name.empty()) whole.stored_name = f.name;
         if (form.members.empty()) add(whole);
-        for (auto const& m : form.members) {
-            auto const stored = whole.stored_name + "." + m.stored_name;
-            add({f.name + "." + m.name, 0, m.form, m.is_indexed, stored, m.rules, m.description, m.is_checked});
+        for (auto m : form.members) {
+            m.name.insert(0, f.name + ".");
+            m.stored_name.insert(0, whole.stored_name + ".");
+            add(std::move(m));
         }
         if (has_member(all, "B") && has_member(all, "Ei"))
             throw_bad_struct(where + ": an object with a bounded_counter cannot have an expiry, because its rights may "
@@ -382,7 +404,12 @@ field_form const& struct_form(std::string const& name, std::vector<field_declara
                            std::ranges::any_of(members, [](auto const& m) { return m.form->is_guarded; });
     auto const key = std::ranges::find_if(fields, is_key);
     std::string const keys = key == fields.end() ? "" : key_words_in(*key);
+    std::string dropped;
+    for (auto const& f : fields)
+        if (auto const from = f.type.find('<') + 1; is_dropped(f))
+            dropped += f.type.substr(from, f.type.size() - from - 1) + ",";
     encoder identity;
+    identity.bytes(dropped);
     identity.raw("{" + name + "}" + keys + (is_transactional ? "!" : has_lives ? "+" : "-"));
     for (auto const& m : members) {
         identity.bytes(m.name + (m.is_indexed ? "+" : "-") + identity_of(*m.form));
@@ -402,7 +429,7 @@ field_form const& struct_form(std::string const& name, std::vector<field_declara
             add_member(parts, "", "", std::exchange(size, size + sizeof(erase_wins)), erase_wins::of(),
                        sizeof(erase_wins), is_transactional ? &transactional::rules() : nullptr);
         auto const* const ops = store.keep(std::make_unique<struct_ops>(
-            name, size, nullptr, nullptr, std::move(parts), keys.empty() ? nullptr : read_description(keys)));
+            name, size, nullptr, nullptr, std::move(parts), keys.empty() ? nullptr : read_description(keys), dropped));
         return field_form{name, ops, 0, nullptr, std::move(members)};
     });
 }

@@ -25,7 +25,10 @@ struct field_form {
         std::string stored_name{}; // in the file, on the wire and in JSON
         field_rules const* rules = nullptr;
         std::shared_ptr<field_description const> description{};
-        bool is_checked = false; // an assignment may be refused
+        bool is_checked = false;  // an assignment may be refused
+        bool is_needed = false;   // to read it fails while it has no value, because that would mean something
+        bool has_members = false; // its values have, see crdt/type/kept_members.hpp
+        std::uint32_t id = 0;
 
         /// Throws invalid_value unless a program may assign this value. `type` names the struct.
         void check(std::string const& type, bytes_view value) const;

@@ -48,6 +48,9 @@ public:
     ///@}
     /// Snapshots of the objects with these keys, which are loaded together. A missing object gives an empty ref.
     template <class T> awaitable<std::vector<ref<T>>> load(std::vector<std::string> keys) const;
+    /// Rewrites the values that a `changed_from` field has under its earlier type, so that the struct can forget that.
+    /// Returns how many objects it has changed. It needs all members to run the new program (docs/guides/changes.md).
+    template <class T> awaitable<std::size_t> backfill(std::string field) const;
 
     ///@{
     /// The same calls with a completion token.

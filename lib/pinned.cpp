@@ -42,6 +42,7 @@ void copy_fields(struct_ops const& type, void const* from, void* to) {
         type.lend(from, m, target);
         m.type->copy_ephemerals(source, target);
     }
+    type.copy_marks(from, to);
 }
 
 /// A threaded_node's live handle may be copied and destroyed anywhere. That is rare, so it stays off the usual path.

@@ -70,6 +70,8 @@ awaitable<bool> erase(query_scope in, struct_ops const& type, std::string key, w
 /// In a sharded space, these two return snapshots. `value` has the bytes of the field with this name.
 awaitable<pinned> get(query_scope in, struct_ops const& type, std::string key);
 awaitable<pinned> get(query_scope in, struct_ops const& type, std::string field, std::string value);
+/// For a field with this stored name that has had another type.
+awaitable<std::size_t> backfill(query_scope in, struct_ops const& type, std::string field);
 awaitable<std::vector<pinned>> load(query_scope in, struct_ops const& type, std::vector<std::string> keys);
 /// The one object that the query selects. `fields` names its conditions, for errors.
 awaitable<pinned> get_only(query_builder of, std::string fields);
@@ -211,6 +213,10 @@ awaitable<ref<named_or<T, B>>> object_calls<H>::find(M B::*member, sought_in<M> 
 template <class H> template <class T>
 awaitable<std::vector<ref<T>>> object_calls<H>::load(std::vector<std::string> keys) const {
     return as_refs<T>(rules::load(scope_for<T>(), struct_of<T>(), std::move(keys)));
+}
+
+template <class H> template <class T> awaitable<std::size_t> object_calls<H>::backfill(std::string field) const {
+    return rules::backfill(scope_for<T>(), struct_of<T>(), std::move(field));
 }
 
 template <class T, class F> ref<T> space::create_now(object_key const& key, F fill) const {

@@ -120,7 +120,7 @@ sharded node::sharded(std::string const& name, shard_options const& o) const {
     auto& keeper = all.named(name, o);
     if (keeper.declared().empty())
         for (auto const& one : program_structs())
-            if (one.home && one.home == name) keeper.declare(one.ops());
+            if (one.home && one.home == name && !one.dynamic) keeper.declare(one.ops());
     service::offer_reads(all.own_offers());
     service::offer_writes(all.own_offers());
     rules::offer_steps(all.own_offers());

@@ -168,6 +168,9 @@ call_start<pinned> space::opening::start() const {
                     if (auto const lack = body->waits().lack_of_data(); lack && needs_data && !body->context().ended())
                         return std::move(*h)(lack, pinned());
                     auto const load = [body, &t, key, h](boost::system::error_code late) {
+                        try {
+                            if (!late && t.accepted != t.ops) body->admit(*t.ops); // the schema may have come meanwhile
+                        } catch (boost::system::system_error const& e) { late = e.code(); }
                         if (late) return std::move(*h)(late, pinned());
                         body->open(t, key, [body, h](boost::system::error_code ec, object* o) {
                             std::move (*h)(ec, pinned(body, o));

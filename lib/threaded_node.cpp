@@ -128,6 +128,11 @@ std::vector<pinned> threaded_node::load(named_type type, std::vector<std::string
     return all;
 }
 
+std::size_t threaded_node::backfill(named_type type, std::string field) const {
+    refuse_in_transaction("backfill()");
+    return node_->result([&] { return rules::backfill(scope_for(type.home), type.ops, std::move(field)); });
+}
+
 pinned threaded_node::create(named_type type, std::string key, rules::filler fill) const {
     auto& at = *node_;
     auto const creating = [&] {

@@ -56,6 +56,10 @@ public:
         return all;
     }
     ///@}
+    /// See object_calls::backfill().
+    template <class T> std::size_t backfill(std::string field) const {
+        return backfill(type_of<T>(), std::move(field));
+    }
     /// The objects of a type, for loops, queries and calls on many objects: see threaded_query.hpp.
     template <class T> threaded_query<T> all() const { return {link(), objects_of<T>(scope_for(home_of<T>))}; }
 
@@ -306,6 +310,7 @@ private:
     pinned fetch(named_type type, std::string_view key, bool needed) const;
     pinned fetch(named_type type, std::size_t offset, std::string value, bool needed) const;
     std::vector<pinned> load(named_type type, std::vector<std::string> keys) const;
+    std::size_t backfill(named_type type, std::string field) const;
     pinned create(named_type type, std::string key, rules::filler fill) const;
     pinned create_now(named_type type, std::string const& key, rules::filler const& fill, bool may_exist) const;
     pinned update(named_type type, std::string_view key, rules::filler f, std::optional<std::uint64_t> life) const;

@@ -3,125 +3,70 @@
 #include "../crdt/json/parse_json.hpp"
 #include "../crdt/type/description.hpp"
 #include "../crdt/type/register_ops.hpp"
-#include "../crdt/type/type_words.hpp"
 #include "error.hpp"
-#include "node/node_body.hpp"
-#include "sharded.hpp"
 #include "space/core/schema/schema.hpp"
+#include "space/core/schema/schema_check.hpp"
 #include "space/core/schema/shapes.hpp"
+#include "space/core/schema/space_schema.hpp"
 #include <boost/json/object.hpp>
-#include <map>
 
 namespace dunlin {
 
 namespace {
-/// Each kind has its unit, which is empty if it is not known.
-using kinds_by_field = std::map<std::string, std::map<std::string, std::string>>;
-using fields_by_type = std::map<std::string, kinds_by_field>;
-
 boost::json::object const& members_of(boost::json::value const& v) {
-    if (!v.is_object()) throw_bad_call(R"(the stored fields must be JSON like {"user": {"name": {"Rs": ""}}})");
+    if (!v.is_object()) throw_bad_call(R"(the stored fields must be JSON like {"user": {"name": {"Rs": []}}})");
     return v.get_object();
 }
 
-/// A date counts as a time.
-std::string unit_of(logical_type const& of) {
-    if (of.kind == 'a' || of.name == "vector") {
-        auto const inner = of.inside.empty() ? "" : unit_of(of.inside[0]);
-        return inner.empty() ? inner : (of.kind == 'a' ? "optional " : "vector of ") + inner;
+/// The schema of a space that has only these fields.
+class schema_in_json {
+    set<std::string> lines_;
+    writers const table_;
+
+public:
+    type_registry types;
+    space_schema schema{types, table_, [](auto const&) {}};
+
+    schema_in_json(std::string_view text, bool is_of_structs) {
+        boost::system::error_code no_json;
+        auto const json = parse_json(text, no_json);
+        for (auto const& type : members_of(json))
+            for (auto const& field : members_of(type.value()))
+                for (auto const& kind : members_of(field.value())) {
+                    lines_.insert(std::string(type.key()) + '\0' + std::string(field.key()) + '\0' +
+                                  std::string(kind.key()));
+                    description_line line{type.key(), field_id(field.key(), kind.key()), {0, is_of_structs, {}}};
+                    for (auto const& one : kind.value().is_array() ? kind.value().get_array() : boost::json::array()) {
+                        ++line.said.version;
+                        line.said.text = one.is_string() ? one.get_string().c_str() : "any";
+                        lines_.insert(line.text());
+                    }
+                }
+        schema.take(lines_);
+        types.cluster().set_peers({});
     }
-    if (of.kind != 'i') return word_of_kind(of.kind);
-    return of.has_times() ? "time" : of.name == "duration" ? "duration" : "number";
-}
 
-/// Tells types apart that have the same kind: numbers, times and durations, all optionals, and all vectors.
-std::string unit_of(struct_ops::member const& m) {
-    if (!m.description) return m.type->kind().ends_with('i') ? "number" : "";
-    auto const& value = m.description->value;
-    return value.kind == 'i' || value.kind == 'a' || value.name == "vector" ? unit_of(value) : "";
-}
-
-/// A field that has become optional reads its earlier integers in its present unit.
-std::string unit_as_read(struct_ops::member const& m, earlier_type const& was) {
-    if (!m.description || was.kind != 'i' || !was.is_usual) return {};
-    auto const& inner = m.description->value.without_optional();
-    return inner.kind == 'i' ? unit_of(inner) : "";
-}
-
-/// `dunlin schema` has the id of a node in this place.
-std::string unit_in(boost::json::value const& v) {
-    std::string const text = v.is_string() ? v.get_string().c_str() : "";
-    return text.find_first_not_of("0123456789abcdef") == text.npos ? "" : text;
-}
-
-fields_by_type read_stored(std::string_view text) {
-    boost::system::error_code no_json;
-    auto const json = parse_json(text, no_json);
-    fields_by_type all;
-    for (auto const& type : members_of(json))
-        for (auto const& field : members_of(type.value()))
-            for (auto const& kind : members_of(field.value()))
-                if (!type.key().starts_with("dunlin") && !is_own_field(field.key()))
-                    all[type.key()][field.key()].emplace(kind.key(), unit_in(kind.value()));
-    return all;
-}
-
-/// Also has the structs inside of the types. With `with_earlier`, it has the kinds that fields are converted from.
-void add_declared(struct_ops const& type, bool with_earlier, fields_by_type& to, unsigned depth = 0) {
-    for (auto const& m : type.members()) {
-        if (!m.id) continue;
-        auto& kinds = to[json_name(type.name())][json_name(m.name)];
-        bool const is_new = kinds.emplace(json_name(m.type->kind()), unit_of(m)).second;
-        if (m.rules && with_earlier)
-            for (auto const& was : m.rules->earlier) kinds.emplace(std::string{'R', was.kind}, unit_as_read(m, was));
-        if (is_new && m.type->nested() && depth < depth_max)
-            add_declared(*m.type->nested(), with_earlier, to, depth + 1);
+    std::string json() const {
+        boost::json::object out;
+        for (auto const& [field, kinds] : kinds_of(lines_, table_))
+            for (stored_type const stored(lines_, field.first); auto const& [kind, node] : kinds) {
+                auto& said = list_in(out, field.first, field.second, kind);
+                if (auto const* const found = stored.find(field.second, kind))
+                    for (auto const& one : found->versions) said.emplace_back(one.text);
+            }
+        return json_text(out);
     }
-}
 
-fields_by_type declared_fields(type_list const& types, bool with_earlier) {
-    fields_by_type all;
-    for (auto const* const type : types) add_declared(*type, with_earlier, all);
-    return all;
-}
-
-hidden_field missing_type(std::string const& name, fields_by_type const& stored, fields_by_type const& declared) {
-    hidden_field found{name, {}, {}, {}, "the type " + name + " is gone, so its objects are hidden"};
-    auto const& before = stored.at(name);
-    for (auto const& [other, fields] : declared) {
-        auto const same = std::ranges::count_if(fields, [&](auto const& one) { return before.contains(one.first); });
-        if (!stored.contains(other) && 2 * std::size_t(same) > before.size()) found.successor = other;
+    static boost::json::array& list_in(boost::json::object& all, std::string const& type, std::string const& field,
+                                       std::string const& kind) {
+        auto const below = [](boost::json::object& in, std::string const& name) -> boost::json::object& {
+            return in.emplace(json_name(name), boost::json::object()).first->value().get_object();
+        };
+        return below(below(all, type), field)[json_name(kind)].emplace_array();
     }
-    if (!found.successor.empty())
-        found.advice += ". If it is " + found.successor + " now, write DUNLIN_OBJECT_AS(\"" + name + "\", ...)";
-    return found;
-}
+};
 
-hidden_field missing_field(hidden_field found, kinds_by_field const& stored, kinds_by_field const& declared) {
-    auto const name = found.type + "." + found.field;
-    if (auto const same = declared.find(found.field); same != declared.end()) {
-        auto const& now = same->second.begin()->first;
-        found.successor = found.field;
-        found.advice = name + " was stored as " + kind_name(found.kind) + ", and is " + kind_name(now) + " now. " +
-                       advice_for_kinds(found.kind, now);
-        return found;
-    }
-    found.advice = name + " is gone, so its values are hidden";
-    for (auto const& [other, kinds] : declared)
-        if (!stored.contains(other) && kinds.contains(found.kind)) found.successor = other;
-    if (!found.successor.empty())
-        found.advice +=
-            ". If it is " + found.successor + " now, list it as dunlin::named(\"" + found.field + "\", ...)";
-    return found;
-}
-
-/// The earlier unit stands in place of the kind, which has not changed.
-hidden_field misread_field(std::string const& type, std::string const& field, std::string const& before,
-                           std::string const& now) {
-    return {type, field, before, field,
-            type + "." + field + " held the type '" + before + "', and holds '" + now +
-                "' now. Both are stored alike, so the old values would be misread; give the new field another name"};
-}
+bool are_structs(type_list const& types) { return !types.empty() && types[0]->is_struct(); }
 
 /// Looks through the JSON of a field whose values lie in collections.
 std::string problem_in_json(struct_ops::member const& m, std::string_view kind, boost::json::value const& json,
@@ -190,49 +135,39 @@ std::vector<stored_problem> stored_problems(struct_ops const& type, std::string 
     return all;
 }
 
-std::string stored_fields_in(sharding::address const& in) {
-    kinds_of_fields all;
-    if (auto const node = in.node.lock())
-        for (auto const& [name, body] : node->spaces.all())
-            if (name.starts_with(in.name + "#") && body->executor() == in.executor)
-                body->types().registry.kinds().each([&](auto const& type, auto const& field, auto const& kind) {
-                    all[{type, field}][kind];
-                });
-    boost::json::object out;
-    kinds_json(all, out);
-    return json_text(out);
-}
-
 std::vector<hidden_field> hidden_fields(std::string_view stored, type_list const& types) {
-    auto const before = read_stored(stored);
-    auto const declared = declared_fields(types, false), shown = declared_fields(types, true);
+    schema_in_json const in(stored, are_structs(types));
+    std::set<std::string> names;
+    for (auto const* const type : types)
+        for (auto const& text : schema_lines(*type)) names.insert(text.substr(0, text.find('\0')));
+    schema_check const check{*in.schema.lines(), in.types.cluster(), {}, [&](auto const&, std::string const& other) {
+                                 return !names.contains(other);
+                             }};
     std::vector<hidden_field> all;
-    for (auto const& [type, fields] : before) {
-        if (!shown.contains(type)) {
-            all.push_back(missing_type(type, before, declared));
-            continue;
-        }
-        for (auto const& [field, kinds] : fields)
-            for (auto const& [kind, unit] : kinds) {
-                auto const now = shown.at(type).find(field);
-                if (now == shown.at(type).end() || !now->second.contains(kind))
-                    all.push_back(missing_field({type, field, kind, {}, {}}, fields, declared.at(type)));
-                else if (auto const& present = now->second.at(kind);
-                         !unit.empty() && !present.empty() && unit != present)
-                    all.push_back(misread_field(type, field, unit, present));
-            }
-    }
+    for (auto const* const type : types) std::ranges::move(check.of(*type), std::back_inserter(all));
     return all;
 }
 
 std::string fields_json(type_list const& types, std::string_view stored) {
-    kinds_of_fields all;
-    for (auto const& some : {read_stored(stored), declared_fields(types, false)})
-        for (auto const& [type, fields] : some)
-            for (auto const& [field, kinds] : fields)
-                for (auto const& [kind, unit] : kinds) all[{type, field}][kind] = unit;
+    schema_in_json in(stored, are_structs(types));
+    for (auto const* const type : types) {
+        in.types.cluster().add(*type, true);
+        in.schema.note_lacks(*type, "", false);
+        auto& known = in.types.of(*type);
+        in.types.adopt(known, *type);
+        in.schema.describe(known);
+    }
+    in.schema.add_lines(in.schema.lines_for_cluster({}));
+    return in.json();
+}
+
+std::string fields_json(kind_registry const& schema, std::vector<std::string> const& lacks) {
     boost::json::object out;
-    kinds_json(all, out);
+    schema.each([&](std::string const& type, std::string const& field, std::string const& kind) {
+        auto& said = schema_in_json::list_in(out, type, field, kind);
+        if (auto const* const last = schema.description(type, field_id(field, kind))) said.emplace_back(last->text);
+    });
+    for (auto const& name : lacks) schema_in_json::list_in(out, std::string(programs::lacks_type), name, "F");
     return json_text(out);
 }
 

@@ -1,24 +1,15 @@
-// Type check: finds the changes of a program's types that would hide stored values (docs/guides/changes.md).
+// Type check: tells before a deployment whether a node would refuse the types of a program (docs/guides/changes.md).
 //
 //   TEST(types, hide_nothing) { EXPECT_EQ((dunlin::check_types<user, article>(text_of("fields.json"))), ""); }
 //
-// The stored fields are JSON, such as {"user": {"name": {"Rs": ""}}}: the kinds of each field of each type. `dunlin
-// schema` prints that for each space, and fields_json() makes it of structs. Only the latter fills in the "", with
-// words that tell a number from a time or a duration, and one optional or vector from another.
+// The stored fields are JSON, such as {"user": {"age": {"Ri": ["int min 0"]}}}: the kinds of each field of each type,
+// and their descriptions, the oldest first. fields_json() makes it of structs. What `dunlin schema` prints for a space
+// will do too, but it has no descriptions, so it does not tell a number from a time.
 #pragma once
 #include "../crdt/object.hpp"
+#include "../crdt/type/hidden_field.hpp"
 
 namespace dunlin {
-
-/// A stored field that the program does not show.
-struct hidden_field {
-    /// `field` and `kind` are empty if the program lacks the whole type. If the old and the new type of the field are
-    /// stored alike, `kind` has words for the old one, such as "number".
-    std::string type, field, kind;
-    /// What seems to have taken its place: a field, or a type. It equals `field` if only the kind has changed.
-    std::string successor;
-    std::string advice; // a sentence for a C++ programmer
-};
 
 using type_list = std::vector<struct_ops const*>;
 
@@ -27,11 +18,8 @@ std::vector<hidden_field> hidden_fields(std::string_view stored, type_list const
 /// The stored fields, and those of the types.
 std::string fields_json(type_list const& types, std::string_view stored = "{}");
 
-namespace sharding {
-struct address;
-}
-/// The stored fields of the shards that are open at this node.
-std::string stored_fields_in(sharding::address const& in);
+/// The stored fields of a space, with the last description of each.
+std::string fields_json(kind_registry const& schema, std::vector<std::string> const& lacks);
 
 /// A stored value that does not fit the present declaration.
 struct stored_problem {

@@ -127,7 +127,7 @@ removal   removal_by_either_side_of_a_cut        lib_tests   attendance.*
 merge     remove_wins_insert_overrules_no_erase  crdt_tests  remove_wins.*
 merge     expiry_is_not_said_again               crdt_tests  expiry.*
 merge     expiry_lets_the_old_live_on            crdt_tests  expiry.*
-schema    schema_is_silent_about_kinds           sim_tests   kinds.*
+schema    schema_is_silent_about_kinds           sim_tests   changed_kinds.*
 rules     name_is_taken_from_its_holder          sim_tests   rules.*
 rules     void_leaves_the_creation               sim_tests   rules.*
 rules     void_leaves_the_rename                 sim_tests   rules.*

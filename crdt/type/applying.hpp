@@ -16,6 +16,7 @@ namespace dunlin {
 
 class kind_registry;
 struct field_description;
+struct field_rules;
 struct logical_type;
 
 /// Describes a C++ type for the code that reads its values from JSON: a sample value, and a test of whether a value
@@ -45,11 +46,15 @@ class applying {
 
     field_description const* described_ = nullptr; // of the last field on the path
     std::string_view type_, field_;
+    std::uint32_t id_ = 0;
+    field_rules const* rules_ = nullptr;
     std::size_t keys_taken_ = 0; // below that field
     std::size_t secret_at_ = 0;  // how many names lead to a secret field
 
     std::string read(char kind, boost::json::value const& from, value_hint const& of, logical_type const* as) const;
     void check(logical_type const& as, bytes_view bytes) const;
+    std::string own_value(char kind, boost::json::value const& from, value_hint const& of) const;
+    void check_for_peers(bytes_view bytes, std::optional<std::size_t> key_level) const;
     bool is_checked() const { return !what_.is_verbatim && what_.name != "erase"; }
     std::string place(std::size_t names) const;
 
@@ -66,12 +71,24 @@ public:
     template <class F> void go_on(F below) {
         reach_ = [above = std::move(reach_), below = std::move(below)] { return below(above()); };
     }
-    /// Called by a struct for the field that the path names. `described` may be null.
-    void enter(std::string_view type, std::string_view field, field_description const* described);
+    /// Called by a struct for the field that the path names. Both pointers may be null.
+    void enter(std::string_view type, std::string_view field, std::uint32_t id, field_description const* described,
+               field_rules const* rules);
+    /// That of the values of the field. Null if it is not known.
+    logical_type const* value_type() const;
+    /// True if a value of this kind is to keep the members that it lacks (kept_members.hpp).
+    bool keeps_members(char kind) const;
+    /// Null unless the operation is one of a backfill, for the field that the path has reached.
+    operation const* backfill() const {
+        bool const is = what_.name == fill_operation || what_.name == convert_operation;
+        return what_.is_verbatim && at_end() && is ? &what_ : nullptr;
+    }
     /// True if the operation empties the field that the path has reached.
     bool empties() const { return what_.is_verbatim && at_end() && what_.name == empty_operation; }
     /// True if a program replaces all that this field holds.
     bool replaces() const { return empties() || (what_.is_verbatim && at_end() && what_.name == "set"); }
+    /// True if a program at another node assigns a single value.
+    bool is_by_program() const { return replaces() && what_.bytes; }
     /// Returns the value to change. This creates the missing map elements on the path, so call it only after all
     /// checks.
     void* reach() const { return reach_(); }

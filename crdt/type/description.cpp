@@ -1,6 +1,7 @@
 #include "description.hpp"
 #include "../json/json_text.hpp"
 #include "description_reader.hpp"
+#include "peer_rules.hpp"
 #include "register_ops.hpp"
 #include <boost/json/value.hpp>
 #include <boost/system/system_error.hpp>
@@ -43,7 +44,8 @@ std::span<std::uint32_t const> kept_secrets_of(struct_ops const& type) {
 bool is_declared_secret(struct_ops const& type, std::uint32_t id, struct_ops::member const* own,
                         kind_registry const* schema) {
     if (std::ranges::count(kept_secrets_of(type), id)) return true;
-    if (schema && schema->is_expected_secret(type.name(), id)) return true;
+    if (schema && (schema->is_expected_secret(type.name(), id) || schema->is_secret_at_peers(type.name(), id)))
+        return true;
     auto const* const stored = schema ? schema->description(type.name(), id) : nullptr;
     return (own && own->description && own->description->is_secret) || (stored && stored->field->is_secret);
 }
@@ -131,11 +133,11 @@ void add_member(std::vector<struct_ops::member>& to, std::string const& prefix, 
 
 struct_ops const& new_struct_ops(char const* name, std::size_t size, void (*maker)(void*), void (*destroyer)(void*),
                                  void (*add)(std::vector<struct_ops::member>&, std::string const&, std::size_t),
-                                 char const* key_words) {
+                                 char const* key_words, char const* dropped) {
     std::vector<struct_ops::member> members;
     add(members, "", 0);
     return *new struct_ops(name, size, maker, destroyer, std::move(members),
-                           *key_words ? read_description(key_words) : nullptr);
+                           *key_words ? read_description(key_words) : nullptr, dropped);
 }
 
 void describe_member(struct_ops::member& m, std::string_view text) {
@@ -153,7 +155,8 @@ void check_assigned(field const& to, field_description const& as, bytes_view val
 }
 
 bool defers_to(kind_registry::described const& stored, struct_ops const& type, field_description const* own) {
-    return stored.is_of_struct != type.is_struct() && !(own && own->has_rules());
+    bool const says_more = own && (own->has_rules() || (!own->is_plain() && stored.field->is_plain()));
+    return stored.is_of_struct != type.is_struct() && !says_more;
 }
 
 field_description const* description_of(struct_ops const& type, struct_ops::member const* own, std::uint32_t id,
@@ -161,8 +164,10 @@ field_description const* description_of(struct_ops const& type, struct_ops::memb
     auto const* const declared = own ? own->description.get() : nullptr;
     if (!schema || (own && !schema->has_rules())) return declared;
     auto const* const stored = schema->description(type.name(), id);
-    bool const holds = stored && (!own || (defers_to(*stored, type, declared) && stored->field->has_rules()));
-    return holds ? stored->field.get() : declared;
+    if (own && !(stored && defers_to(*stored, type, declared) && stored->field->has_rules())) return declared;
+    auto const* const running = schema->peers && id ? schema->peers->description(type.name(), id) : nullptr;
+    if (running) return own && !running->has_rules() ? declared : running;
+    return stored ? stored->field.get() : nullptr;
 }
 
 field_description const* description_of_keys(struct_ops const& type, kind_registry const* schema) {

@@ -34,11 +34,10 @@ struct field_description {
 void complete_description(field_description& of, std::string const& where, type_ops const& type,
                           field_rules const* rules);
 
-/// A program follows its own declaration, so that both versions can write during a rollout. But a declaration without
-/// rules leaves the word to one in another language, which may know more. `own` may be null.
+/// A declaration without rules leaves the word to one in another language, which may know more. `own` may be null.
 bool defers_to(kind_registry::described const& stored, struct_ops const& type, field_description const* own);
-/// The description that holds at this node for the field with this id. `own` is null for an undeclared field. The
-/// result may be null, and lasts until the next wait.
+/// The description that holds at this node for the field with this id. `own` is null for an undeclared field, which
+/// has that of a running program, or else the last one. The result may be null, and lasts until the next wait.
 field_description const* description_of(struct_ops const& type, struct_ops::member const* own, std::uint32_t id,
                                         kind_registry const* schema);
 /// The same for the keys of its objects.

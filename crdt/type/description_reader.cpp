@@ -105,6 +105,7 @@ bool description_reader::take_attribute(logical_type& whole) {
     if (is_next("max_length", "sy")) return of.max_length = count(), true;
     if (is_next("places", "n")) return of.places = count(), true;
     if (is_next("target", "s")) return of.target = token(), true;
+    if (is_next("model", "s")) return of.model = token(), true;
     return is_next("choices", "iubdns") && (read_choices(of), true);
 }
 

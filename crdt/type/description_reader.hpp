@@ -3,7 +3,7 @@
 //   description := {"key" value ","} value {[","] attribute | rule} ["=" JSON]
 //   value       := name ["<" value ">" | "<" member value {"," member value} ">"] {attribute}
 //   attribute   := min X | max X | above X | below X | min_length N | max_length N | places N | target TYPE
-//                | choices "(" [name ":"] X {"," [name ":"] X} ")" | uuid | digits | json | date | duration
+//                | choices "(" [name ":"] X {"," [name ":"] X} ")" | uuid | digits | json | date | duration | model X
 //   rule        := required | secret | factory | unique | cascade
 //
 // X is a value in JSON. A string needs quotes only if it has other signs than those of words and numbers. An attribute

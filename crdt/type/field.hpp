@@ -16,6 +16,7 @@
 #pragma once
 #include "../error.hpp"
 #include <algorithm>
+#include <atomic>
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
@@ -58,7 +59,10 @@ struct for_sums_use_dunlin_counter {
 struct header;
 class encoder;
 class undeclared_fields;
+class kind_registry;
 class map_body;
+class peer_rules;
+class struct_ops;
 class type_ops;
 class writers;
 
@@ -70,6 +74,19 @@ public:
     virtual void undo() = 0;
 };
 using undo_log = std::vector<std::unique_ptr<undo_step>>;
+
+/// The member of a struct that a field is, or that it lies in. Each pointer may be null.
+struct field_place {
+    struct_ops const* type = nullptr;
+    unsigned member = 0; // its number
+    kind_registry const* schema = nullptr;
+    peer_rules const* peers = nullptr;
+    std::string_view key{}; // of its object
+};
+
+/// How many nodes of this process have to obey rules that only their peers declare (peer_rules.hpp). While there is
+/// none, an assignment need not look for such rules.
+inline constinit std::atomic<int> nodes_with_peer_rules = 0;
 
 /// The owner of a struct: the object, map or list that contains it.
 class owner {
@@ -106,6 +123,8 @@ public:
     virtual bool is_transactional(header&) { return false; }
     /// For messages: the name of the member with this number, with that of its struct.
     virtual std::string name_of_member(unsigned /*number*/) const { return "a field of an element"; }
+    /// For the member of the struct that has this number.
+    virtual field_place place_of(header&, unsigned /*member*/) { return {}; }
     /// True if some program of the cluster has the field with this id in the struct with this name.
     virtual bool schema_has(header&, std::string_view /*type*/, std::uint32_t /*id*/) { return false; }
     /// The table that maps slots to writer ids, or null if there is none. Lists need it to name their elements.
@@ -150,7 +169,7 @@ public:
 };
 
 class field {
-    static constexpr std::uint32_t quiet = 1, attached = 2, type_flag = 4;
+    static constexpr std::uint32_t quiet = 1, attached = 2, type_flag = 4, unreadable = 8;
     std::uint32_t link_ = quiet;
 
 protected:
@@ -178,6 +197,12 @@ protected:
 public:
     bool is_attached() const { return link_ & attached; }
     bool is_dirty() const { return (link_ & (quiet | attached)) == (quiet | attached); }
+    /// True if its value was stored with a type that this program cannot convert (struct_retypings.cpp).
+    bool is_unreadable() const { return link_ & unreadable; }
+    void set_unreadable(bool is) { link_ = is ? link_ | unreadable : link_ & ~unreadable; }
+    field_place place() const { return is_attached() ? head().up->place_of(head(), member()) : field_place(); }
+    /// The place of a member of one of its elements, which have the type `child`.
+    field_place place_below(type_ops const* child, unsigned member) const;
     unsigned member() const { return link_ >> 6 & 1023; }
 
     header& head() const {
@@ -188,7 +213,7 @@ public:
         auto offset = std::size_t(reinterpret_cast<char*>(this) - reinterpret_cast<char*>(&h));
         require(offset % 8 == 0 && offset / 8 < 65536 && member < 1024,
                 "a struct of fields is at most 512 KiB and has at most 1,023 members; split it");
-        link_ = std::uint32_t(offset / 8) << 16 | member << 6 | attached | (link_ & type_flag);
+        link_ = std::uint32_t(offset / 8) << 16 | member << 6 | attached | (link_ & (type_flag | unreadable));
     }
     /// The turn is over: the next change has to be reported again.
     void settle() {

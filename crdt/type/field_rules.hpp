@@ -15,6 +15,10 @@
 //   dunlin.protect TYPE       F    is never written. With its line, a node that lacks this type erases no TYPE
 //   dunlin.transactional      F    is never written. With its line in the schema, nodes refuse direct changes
 //   dunlin.ordered            F    the same. Whoever has its line has all direct changes, so transactions can begin
+//   dunlin.was OLD NEW FIELD  F    is never written. Its line says that the field has changed from one kind to another
+//   dunlin.done OLD FIELD     F    the same. A backfill has converted all values of that kind
+//   dunlin.dropped NAME       F    the same. Some program gives up the values of this name
+//   dunlin.home               F    the same. The class names its sharded space (lib/space/core/schema/stored_type.hpp)
 //   dunlin.seeds FIELD        Ss   the copies that nodes have made of a string that became a text
 //
 // The type dunlin.cascades has no objects. The schema gives it a flag for each type that is the target of a cascade.
@@ -76,6 +80,14 @@ inline std::string unique_line(std::string const& field) { return "dunlin.unique
 inline std::string cascade_lines(std::string const& target) { return "dunlin.cascade " + target + " "; }
 inline std::string protect_line(std::string const& target) { return "dunlin.protect " + target; }
 inline std::string seeds_line(std::string const& field) { return "dunlin.seeds " + field; }
+inline std::string was_line(std::string const& field, char old, std::string const& now) {
+    return "dunlin.was R" + (old + (" " + now)) + " " + field;
+}
+inline std::string done_line(std::string const& field, std::string const& old) {
+    return "dunlin.done " + old + " " + field;
+}
+inline std::string dropped_line(std::string const& name) { return "dunlin.dropped " + name; }
+inline constexpr char const* home_line = "dunlin.home";
 inline constexpr char const *transactional_line = "dunlin.transactional", *ordered_line = "dunlin.ordered";
 inline constexpr char const *created_line = "dunlin.created", *erased_line = "dunlin.erased";
 inline constexpr char const* anew_line = "dunlin.anew";

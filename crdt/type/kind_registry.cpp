@@ -11,8 +11,8 @@
 #include "../map.hpp"
 #include "../set.hpp"
 #include "../text.hpp"
-#include "description.hpp"
 #include "later_kind.hpp"
+#include "peer_rules.hpp"
 #include "struct.hpp"
 #include <boost/system/system_error.hpp>
 
@@ -55,7 +55,32 @@ bool kind_registry::add(std::string_view type, std::string_view name, std::strin
     types_[std::string(type)].emplace(id, line{std::string(name), made});
     ++lines_;
     has_secrets_ = has_secrets_ || is_expected_secret(type, id);
+    note_retyping(type, name);
     return true;
+}
+
+/// Reads a was_line().
+void kind_registry::note_retyping(std::string_view type, std::string_view line) {
+    constexpr std::string_view head = "dunlin.was R";
+    if (!line.starts_with(head)) return;
+    line.remove_prefix(head.size() - 1);
+    auto const end = line.find(' ', 3);
+    if (line.size() < 3 || line[1] < 'a' || line[1] > 'z' || end == line.npos) return;
+    auto const old = line.substr(0, 2), now = line.substr(3, end - 3), name = line.substr(end + 1);
+    if (now == "C" || now == "A" || (now.size() == 2 && now[0] == 'R' && now != old))
+        retypings_[std::string(type)].push_back(
+            {std::string(name), std::string(old), std::string(now), field_id(name, old), field_id(name, now)});
+}
+
+std::span<kind_registry::retyping const> kind_registry::retypings(std::string_view type) const {
+    auto const found = retypings_.find(type);
+    return found == retypings_.end() ? std::span<retyping const>() : found->second;
+}
+
+bool kind_registry::has_secrets() const { return has_secrets_ || (peers && peers->has_secrets()); }
+
+bool kind_registry::is_secret_at_peers(std::string_view type, std::uint32_t id) const {
+    return peers && peers->has_secrets() && peers->is_secret(type, id);
 }
 
 kind_registry::line const* kind_registry::find(std::string_view type, std::uint32_t id) const {

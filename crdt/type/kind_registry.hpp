@@ -6,13 +6,14 @@
 //
 // A kind is a short code for the type of a field and of its values, such as "Rs" for latest<std::string>. It is enough
 // to check, join, erase, store and show the field without its C++ type. If one name occurs with two kinds, these are
-// two fields. Both are kept, and an alarm reports it.
+// two fields. Both are kept.
 // Bounds  The registry holds at most 65,536 fields. The code of a kind has at most 256 bytes, and is nested at most 32
 //         levels deep. Beyond these limits, add() returns false.
 #pragma once
 #include "type_ops.hpp"
 #include <map>
 #include <set>
+#include <span>
 
 namespace dunlin {
 
@@ -45,13 +46,23 @@ public:
         std::shared_ptr<field_description const> field{};
     };
 
+    /// A field that some program has given another kind. The earlier one is that of a latest.
+    struct retyping {
+        std::string name, old_kind, new_kind;
+        std::uint32_t old_id, new_id;
+    };
+
+    peer_rules const* peers = nullptr; // null outside of a node
+
+    std::span<retyping const> retypings(std::string_view type) const;
+    bool is_secret_at_peers(std::string_view type, std::uint32_t id) const;
     /// Ignores an older one, and one whose text it cannot read.
     void describe(std::string_view type, std::uint32_t id, described one);
     described const* description(std::string_view type, std::uint32_t id) const;
     bool describes(std::string_view type) const;
     /// These two spare most spaces the search for descriptions.
     bool has_rules() const { return has_rules_; }
-    bool has_secrets() const { return has_secrets_; }
+    bool has_secrets() const;
     /// For a struct of the program that the space does not know yet. Its secret fields, and those of its elements, are
     /// hidden from the moment at which they arrive. The schema does not change.
     void expect_secrets(struct_ops const& type);
@@ -67,6 +78,8 @@ public:
     }
     /// True if the type has a field of that name, of any kind.
     bool names(std::string_view type, std::string_view field) const;
+    /// The number of fields.
+    std::size_t size() const { return lines_; }
     /// True if a field of the type is known.
     bool knows(std::string_view type) const;
     /// The operations for an object type that this program does not declare. All its fields are undeclared fields.
@@ -88,8 +101,10 @@ private:
     std::size_t lines_ = 0, described_ = 0;
     std::map<std::string, std::map<std::uint32_t, described>, std::less<>> descriptions_;
     std::set<std::pair<std::string, std::string>> expected_secrets_; // the names of the type and of the field
+    std::map<std::string, std::vector<retyping>, std::less<>> retypings_;
     bool has_rules_ = false, has_secrets_ = false;
 
+    void note_retyping(std::string_view type, std::string_view line);
     std::unique_ptr<type_ops const> make_type(std::string_view& rest, unsigned depth);
     type_ops const* parse(std::string_view& rest, unsigned depth);
 };

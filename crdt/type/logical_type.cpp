@@ -226,6 +226,7 @@ std::string logical_type::text() const {
     if (max_length) out += " max_length " + std::to_string(*max_length);
     if (places) out += " places " + std::to_string(*places);
     if (!target.empty()) out += " target " + quoted_word(target);
+    if (!model.empty()) out += " model " + quoted_word(model);
     return out;
 }
 

@@ -18,6 +18,7 @@ struct logical_type {
     std::vector<named_bytes> bounds{};  // named min, max, above or below
     std::optional<std::size_t> min_length{}, max_length{}, places{};
     std::string target{}; // the type whose key it is
+    std::string model{};  // of a json: the description of its members, as a struct
 
     /// The type inside an optional, or else this one.
     logical_type const& without_optional() const { return kind == 'a' && !inside.empty() ? inside[0] : *this; }

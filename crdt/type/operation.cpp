@@ -5,7 +5,8 @@
 #include "../json/time_text.hpp"
 #include "../set.hpp"
 #include "applying.hpp"
-#include "description.hpp"
+#include "kept_members.hpp"
+#include "peer_rules.hpp"
 #include "plain_operation.hpp"
 #include "type_ops.hpp"
 #include <algorithm>
@@ -119,8 +120,8 @@ void apply(type_ops const& type, void* value, operation const& what, kind_regist
 
 // ---- applying
 
-static bool has_members(boost::json::value const& v) {
-    return v.is_object() || (v.is_array() && std::ranges::any_of(v.get_array(), has_members));
+static bool has_objects(boost::json::value const& v) {
+    return v.is_object() || (v.is_array() && std::ranges::any_of(v.get_array(), has_objects));
 }
 
 std::string applying::place(std::size_t names) const { return shown(path_text(std::span(what_.path).first(names))); }
@@ -131,13 +132,15 @@ void applying::fail(std::string const& problem) const {
     refuse(place(what_.path.size()) + ": " + problem);
 }
 
-void applying::enter(std::string_view type, std::string_view field, field_description const* described) {
+void applying::enter(std::string_view type, std::string_view field, std::uint32_t id,
+                     field_description const* described, field_rules const* rules) {
     described_ = described;
-    if (!described) return;
     type_ = type;
     field_ = field;
+    id_ = id;
+    rules_ = rules;
     keys_taken_ = 0;
-    if (!described->is_secret || secret_at_) return;
+    if (secret_at_ || !((described && described->is_secret) || (kinds && kinds->is_secret_at_peers(type, id)))) return;
     secret_at_ = done_;
     if (what_.relies_on_tag)
         refuse(place(done_) + ": an ETag does not cover this secret field; change it in a method, or without If-Match");
@@ -149,6 +152,18 @@ void applying::enter(std::string_view type, std::string_view field, field_descri
 void applying::check(logical_type const& as, bytes_view bytes) const {
     if (!is_checked() || as.problem_with(bytes).empty()) return;
     field_description{.is_secret = secret_at_ != 0}.check(std::string(type_).append(".").append(field_), as, bytes);
+}
+
+void applying::check_for_peers(bytes_view bytes, std::optional<std::size_t> key_level) const {
+    if (kinds && kinds->peers && is_checked()) kinds->peers->check(type_, field_, id_, rules_, bytes, key_level);
+}
+
+logical_type const* applying::value_type() const { return described_ ? &described_->value : nullptr; }
+
+/// JSON that leaves out a member of a model means its default.
+bool applying::keeps_members(char kind) const {
+    return what_.bytes ? kind != 's' || (described_ && !described_->value.model.empty())
+                       : is_checked() && described_ && kind != 's' && has_members(described_->value);
 }
 
 std::size_t applying::choose(char const* type, std::initializer_list<char const*> names) const {
@@ -183,7 +198,7 @@ std::string applying::read(char kind, boost::json::value const& from, value_hint
     value_hint const declared{as && !of.holds ? as->sample() : std::string()};
     auto bytes = value_from_json(kind, from, declared.like.empty() ? of : declared, problem);
     // Another version of the program may have other members in its struct.
-    if (std::string ignored; !bytes && !declared.like.empty() && (has_members(from) || !as->is_complete()))
+    if (std::string ignored; !bytes && !declared.like.empty() && (has_objects(from) || !as->is_complete()))
         bytes = value_from_json(kind, from, of, ignored);
     if (!bytes && as && as->without_optional().name == "duration")
         problem =
@@ -193,12 +208,18 @@ std::string applying::read(char kind, boost::json::value const& from, value_hint
 }
 
 std::string applying::value(char kind, boost::json::value const& from, value_hint const& of) const {
+    auto bytes = own_value(kind, from, of);
+    check_for_peers(bytes, std::nullopt);
+    return bytes;
+}
+
+std::string applying::own_value(char kind, boost::json::value const& from, value_hint const& of) const {
     if (auto const& bytes = what_.bytes) {
         if (!value_fits(kind, *bytes) || !check_value(kind, *bytes) || (of.holds && !of.holds(*bytes)))
             fail("the value is outside of what the type of this node's program can hold");
         return *bytes;
     }
-    if (!described_ || keys_taken_ != described_->keys.size() || described_->value.kind != kind)
+    if (!described_ || keys_taken_ < described_->keys.size() || described_->value.kind != kind)
         return read(kind, from, of, nullptr);
     auto const& as = described_->value;
     if (what_.is_verbatim) return read(kind, from, of, &as);
@@ -224,11 +245,12 @@ std::optional<std::string> applying::element_as_written(char kind, boost::json::
 }
 
 std::string applying::next_key(char kind, value_type_test type) {
-    auto const* const as =
-        described_ && keys_taken_ < described_->keys.size() ? &described_->keys[keys_taken_++] : nullptr;
-    if (!as || as->kind != kind || what_.is_verbatim || !as->is_special()) return key(kind, next(), type);
-    auto bytes = key(kind, as->normalized_key(next()), type);
-    check(*as, bytes);
+    auto const level = keys_taken_++;
+    auto const* const as = described_ && level < described_->keys.size() ? &described_->keys[level] : nullptr;
+    bool const is_special = as && as->kind == kind && !what_.is_verbatim && as->is_special();
+    auto bytes = key(kind, is_special ? as->normalized_key(next()) : next(), type);
+    if (is_special) check(*as, bytes);
+    check_for_peers(bytes, level);
     return bytes;
 }
 

@@ -35,6 +35,8 @@ struct operation {
 
 /// The name of a verbatim operation that empties any field of a struct.
 inline constexpr char const* empty_operation = "$empty";
+/// The verbatim operations of a backfill: see struct_ops::fill() and struct_ops::convert().
+inline constexpr char const *fill_operation = "$fill", *convert_operation = "$convert";
 constexpr std::size_t operations_max = 1000, path_names_max = 64;
 
 class type_ops;

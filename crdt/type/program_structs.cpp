@@ -1,4 +1,5 @@
 #include "program_structs.hpp"
+#include "struct.hpp"
 #include <algorithm>
 #include <map>
 #include <mutex>
@@ -42,6 +43,22 @@ std::vector<program_struct> program_structs() {
     for (auto const& [name, structs] : all.by_name)
         if (!all.are_hidden && structs.size() == 1 && !name.starts_with("dunlin")) found.push_back(*structs.front());
     return found;
+}
+
+bool has_replaced(struct_ops const& type, std::string_view other) {
+    auto& all = the_listed_structs();
+    std::lock_guard const locked(all.mutex);
+    auto const found = all.by_name.find(type.name());
+    if (all.are_hidden || found == all.by_name.end() || all.by_name.contains(other)) return false;
+    return type.is_struct() || std::ranges::count(found->second, &type, &program_struct::dynamic);
+}
+
+bool names_home(std::string_view type, std::string_view home) {
+    auto& all = the_listed_structs();
+    std::lock_guard const locked(all.mutex);
+    auto const found = all.by_name.find(type);
+    return found != all.by_name.end() &&
+           std::ranges::any_of(found->second, [&](auto const* one) { return one->home && one->home == home; });
 }
 
 void hide_program_structs(bool hides) {

@@ -1,4 +1,6 @@
 #include "register.hpp"
+#include "../json/json_text.hpp"
+#include "peer_rules.hpp"
 #include <array>
 #include <atomic>
 
@@ -26,9 +28,40 @@ std::uint16_t register_body::number_for(value_check check) {
     return std::uint16_t(number);
 }
 
-void register_body::check_bytes(bytes_view value) const {
-    if (auto const number = std::size_t(rules_ & ~guarded)) value_checks[number](*this, value);
+field_place field::place_below(type_ops const* child, unsigned member) const {
+    auto found = place();
+    if (child && child->nested() == child) found.type = child->nested(), found.member = member;
+    return found;
+}
+
+/// Null unless some peer has rules that this program lacks.
+static struct_ops::member const* member_for_peers(field_place const& at) {
+    return at.type && at.peers && at.peers->has_demands() ? at.type->with_number(at.member) : nullptr;
+}
+
+bool register_body::checks_values() const {
+    if (rules_ & ~guarded) return true;
+    auto const at = nodes_with_peer_rules ? place() : field_place();
+    auto const* const m = member_for_peers(at);
+    return m && ((m->rules && !m->rules->earlier.empty()) || !at.peers->demands(at.type->name(), m->id).empty());
+}
+
+/// `value` is empty unless checks_values(), so a rule that has arrived since then must not see it.
+void register_body::check_bytes(std::optional<bytes_view> value) const {
+    if (auto const number = std::size_t(rules_ & ~guarded)) value_checks[number](*this, *value);
+    auto const at = value && nodes_with_peer_rules ? place() : field_place();
+    if (auto const* const m = member_for_peers(at)) at.peers->check(at.type->name(), m->name, m->id, m->rules, *value);
     require_permit();
+}
+
+void register_body::refuse_unreadable() const {
+    if (pending()) return;
+    auto const at = place();
+    auto const* const m = at.type ? at.type->with_number(at.member) : nullptr;
+    throw_bad_struct((m ? at.type->name() + "." + m->name : "a field") +
+                     (at.key.empty() ? "" : " of the key '" + json_name(at.key) + "'") +
+                     " has a value of another type, which this program cannot convert; read it with the version of the "
+                     "program that has written it, or assign the field");
 }
 
 register_body::kept_beside& register_body::make_beside() {

@@ -20,7 +20,7 @@
 // Bytes sort like the values, so no view needs to know T.
 //
 // A delta and a state are encoded as follows (notation: bytes/codec.hpp). Only latest (kind R) and presence (kind P)
-// have stamps.
+// have stamps. In a delta, a difference of 2^64 - 1 that overflows stands for the stamp 0.
 //   delta := u 2 * removed + written | removed x {u writer, u number} | [R, P: u stamp - entry's stamp] [value]
 //   state := u n, n x {u writer, u number, [R, P: u stamp], value}
 //
@@ -90,7 +90,8 @@ class register_body : public field {
         std::string exact; // the shown write's bytes, if the C++ type cannot represent them exactly
         bool near = false;
         bool is_borrowed = false;               // the face has the value of an earlier field; `near` is set too
-        std::uint64_t least_stamp = 0;          // for the write of the running turn
+        bool yields = false;                    // the write of the running turn loses against all concurrent ones
+        std::uint64_t least_stamp = 0;          // for that write
         std::shared_ptr<void const> together{}; // for `joined`: the cached join of all writes
     };
     /// What the running turn has done to the register. Some CPUs store a single byte more slowly.
@@ -113,7 +114,9 @@ class register_body : public field {
         if (has_beside()) free_beside();
     }
     void free_beside();
-    void check_bytes(bytes_view value) const;
+    bool checks_values() const;
+    void check_bytes(std::optional<bytes_view> value) const;
+    void refuse_unreadable() const;
     template <class T> [[gnu::noinline]] void check_rules(T const& value) const;
     template <class T> static void save_for_undo(undo_log& log, T& value);
 
@@ -142,6 +145,11 @@ protected:
     }
 
     bool pending() const { return change_ != change::none; }
+    /// Throws bad_struct if it is unreadable, unless the running turn has assigned it.
+    void require_readable() const {
+        if (is_unreadable()) [[unlikely]]
+            refuse_unreadable();
+    }
     /// Used by `presence`. If the run that made the shown write has no lease any more, returns the latest value from a
     /// run that still has one. In all other cases the result is empty.
     std::optional<bytes_view> shown_by_lease() const;
@@ -159,7 +167,7 @@ protected:
 
     /// Assigns `with` to `value`, the derived class's member for the shown value. Saves the old value for an undo.
     template <class T> void write_to(T& value, T&& with) {
-        if (rules_) [[unlikely]]
+        if (rules_ | nodes_with_peer_rules.load(std::memory_order_relaxed)) [[unlikely]]
             check_rules(with);
         check_times(with);
         if (!value_fits(with)) throw_out_of_bound("a register's value is at most 1 MiB");
@@ -226,8 +234,9 @@ protected:
 };
 
 template <class T> void register_body::check_rules(T const& value) const {
+    if (!checks_values()) return check_bytes(std::nullopt);
     encoder bytes;
-    if (rules_ != guarded) value_codec<T>::put(bytes, value);
+    value_codec<T>::put(bytes, value);
     check_bytes(bytes.view());
 }
 

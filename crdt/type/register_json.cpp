@@ -25,7 +25,7 @@ void register_ops::to_json(void const* v, boost::json::value& out) const {
     if (view_ == register_view::siblings) return all_to_json(v, out.emplace_array());
     if (view_ == register_view::expiry && deadline_ms(v, nullptr) == never_ms) return void(out = nullptr);
     auto other = view_ == register_view::presence ? at(v).shown_by_lease() : std::nullopt;
-    if (live(v))
+    if (live(v) && is_readable(v))
         value_to_json(access_.kind, other ? std::string(*other) : is_borrowed(at(v)) ? shown(v) : bytes(v), out);
     else
         out = nullptr;
@@ -61,6 +61,7 @@ void register_ops::apply(applying& a) const {
     }
     auto value = argument(a);
     auto v = a.reach();
+    if (!access_.is_declared && a.keeps_members(access_.kind)) value = keeping_members(v, value, a.value_type());
     if (access_.join)
         access_.join(v, value);
     else if ((!greatest && !least) || exceeds(v, value))

@@ -1,10 +1,19 @@
 #include "register_ops.hpp"
+#include "kept_members.hpp"
 #include <boost/container/small_vector.hpp>
 #include <boost/unordered/unordered_flat_map.hpp>
 #include <boost/unordered/unordered_flat_set.hpp>
 #include <cmath>
 
 namespace dunlin {
+
+constexpr std::uint64_t stamp_of_yielding = ~std::uint64_t(0); // as a difference in a delta
+
+std::string register_ops::keeping_members(void const* v, bytes_view value, logical_type const* as) const {
+    encoder room;
+    if (view_ != register_view::latest || !live(v) || is_borrowed(at(v))) return std::string(value);
+    return with_kept_members(access_.kind, bytes(v, room), value, as);
+}
 
 std::int64_t register_ops::deadline_ms(void const* v, deadline_setters* set_by) const {
     if (!may_end() || !live(v)) return never_ms;
@@ -59,6 +68,13 @@ bool register_ops::flush(void* v, delta_writer& f) const {
             seen = std::max(seen, l.stamp);
         }
     auto const least = x.beside() ? std::max(x.beside()->least_stamp, f.stamp) : f.stamp;
+    bool const is_yielding = yields(v);
+    std::string whole; // with the members that the type of this program lacks
+    if (auto const* const kept = x.beside(); kept && kept->near && !kept->is_borrowed && written && !f.erased)
+        if (encoder room; view_ == register_view::latest && has_length() && access_.kind != 's')
+            if (auto const own = face_bytes(v, room);
+                (whole = with_kept_members(access_.kind, kept->exact, own)) == own)
+                whole.clear();
     x.drop_beside();
     if (!stay.empty()) x.make_beside().losers = std::move(stay);
     if (!written) {
@@ -73,8 +89,13 @@ bool register_ops::flush(void* v, delta_writer& f) const {
     f.put(r);
     x.at_ = f.at;
     if (stamped()) {
-        x.shown_stamp() = std::max(least, first || seen == ~std::uint64_t(0) ? seen : seen + 1);
-        f.out.u(x.shown_stamp() - f.stamp);
+        x.shown_stamp() = is_yielding ? 0 : std::max(least, first || seen == ~std::uint64_t(0) ? seen : seen + 1);
+        f.out.u(is_yielding && f.stamp ? stamp_of_yielding : x.shown_stamp() - f.stamp);
+    }
+    if (!whole.empty()) {
+        x.make_beside().exact = std::move(whole);
+        x.beside()->near = true;
+        x.change_ = change::none;
     }
     put_own(v, f.out);
     return settle(x, true);
@@ -126,7 +147,8 @@ void register_ops::join_delta(void* v, delta_reader& a) const {
     drop(v, r);
     if (!(head & 1)) return;
     std::uint64_t ahead = stamped() ? a.in.u() : 0, stamp = 0;
-    if (stamped()) stamp = ahead > ~a.stamp ? ~std::uint64_t(0) : a.stamp + ahead;
+    bool const is_yielding = ahead == stamp_of_yielding && a.stamp;
+    if (stamped() && !is_yielding) stamp = ahead > ~a.stamp ? ~std::uint64_t(0) : a.stamp + ahead;
     add(v, a.at, stamp, cut_value(a.in, access_.kind));
 }
 

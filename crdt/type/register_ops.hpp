@@ -7,6 +7,8 @@
 
 namespace dunlin {
 
+struct logical_type;
+
 class register_ops final : public type_ops {
     using body = register_body;
     using change = body::change;
@@ -93,7 +95,7 @@ public:
     std::size_t weigh(void const* v) const override;
     void rollback(void* v) const override {
         settle(at(v), false);
-        if (at(v).beside()) at(v).beside()->least_stamp = 0;
+        if (auto* const kept = at(v).beside()) kept->least_stamp = 0, kept->yields = false;
     }
     redo_step redo(void const* v) const override;
     void erase(void* v) const override { access_.reset(v); }
@@ -156,6 +158,8 @@ public:
         destroy(blank.data());
         return out.take();
     }
+    /// The value with the members that only the present one has (kept_members.hpp).
+    std::string keeping_members(void const* v, bytes_view value, logical_type const* as) const;
     /// Writes the value, unless a maximum or a minimum has a better one. Returns whether it has written.
     bool offer(void* v, bytes_view value) const {
         bool const is_ordered = view_ == register_view::maximum || view_ == register_view::minimum;
@@ -170,6 +174,13 @@ public:
     // ---- for a latest with rules (field_rules.hpp)
     /// True if the running turn has written it.
     static bool is_written(void const* v) { return says(at(v)); }
+    /// The same, or it has erased it.
+    static bool is_assigned(void const* v) { return says(at(v)) || at(v).change_ == change::erased; }
+    static bool is_readable(void const* v) { return !at(v).is_unreadable() || at(v).pending(); }
+    static void require_readable(void const* v) { at(v).require_readable(); }
+    /// The write of the running turn loses against each concurrent one.
+    static void yield(void* v) { at(v).make_beside().yields = true; }
+    static bool yields(void const* v) { return at(v).beside() && at(v).beside()->yields; }
     /// These two leave out the running turn.
     static bool has_write(void const* v) { return bool(at(v).at_); }
     static std::uint64_t stamp(void const* v) { return at(v).shown_stamp(); }

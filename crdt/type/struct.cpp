@@ -5,6 +5,8 @@
 #include "../tree_shape.hpp"
 #include "description.hpp"
 #include "index_values.hpp"
+#include "register_ops.hpp"
+#include <ranges>
 
 namespace dunlin {
 
@@ -27,9 +29,13 @@ struct_ops::struct_ops(std::string name)
           std::move(name), 8, [](void*) {}, [](void*) {}, {}) {}
 
 struct_ops::struct_ops(std::string name, std::size_t size, void (*maker)(void*), void (*destroyer)(void*),
-                       std::vector<member> members, std::shared_ptr<field_description const> keys)
+                       std::vector<member> members, std::shared_ptr<field_description const> keys,
+                       std::string_view dropped)
     : type_ops("{" + name + "}", size), name_(std::move(name)), make_(maker), destroy_(destroyer),
       members_(std::move(members)), keys_(std::move(keys)), checks_new_objects_(keys_ != nullptr) {
+    for (auto const word : std::views::split(dropped, ','))
+        if (std::string_view const one(word.begin(), word.end()); one.find_first_not_of(' ') != one.npos)
+            dropped_.emplace_back(one.substr(one.find_first_not_of(' ')));
     std::sort(members_.begin(), members_.end(), [](auto& a, auto& b) { return a.id < b.id; });
     for (std::size_t k = 1; k < members_.size(); ++k) {
         if (members_[k - 1].id != members_[k].id) continue;
@@ -80,6 +86,17 @@ bool struct_ops::has_value(void const* v, std::uint32_t id) const {
         for (auto const& one : *others)
             if ((m ? successor_of(one.id) == m : one.id == id) && one.type->live(one.value)) return true;
     return false;
+}
+
+bool struct_ops::lacks_first_value(void const* v, member const& m) const {
+    if (!has_value(v, m.id)) return true;
+    return m.rules && m.rules->is_paired &&
+           static_cast<register_ops const*>(m.type)->shown(at(v, m.offset)) == register_ops::zero_of(m.type->kind()[1]);
+}
+
+struct_ops::member const* struct_ops::with_number(unsigned number) const {
+    auto const found = std::ranges::find(members_, number, &member::number);
+    return found == members_.end() ? nullptr : &*found;
 }
 
 /// No peer would hear of such a value, and an object would exist under every key.
@@ -147,6 +164,7 @@ void struct_ops::check_rules() const {
 std::vector<std::pair<std::string, std::string>> struct_ops::own_fields() const {
     std::vector<std::pair<std::string, std::string>> all;
     if (keys_ && keys_->has_sequence) all.emplace_back(sequence_line, "F");
+    for (auto const& name : dropped_) all.emplace_back(dropped_line(name), "F");
     for (auto const& m : members_) {
         if (!m.rules) continue;
         if (m.rules->is_unique || m.rules->is_paired) all.emplace_back(unique_line(m.name), "F");
@@ -157,6 +175,7 @@ std::vector<std::pair<std::string, std::string>> struct_ops::own_fields() const 
         else if (!m.rules->cascade_from.empty())
             all.emplace_back(cascade_lines(m.rules->cascade_from) + m.name, "Rs");
         if (!m.rules->earlier.empty() && m.type->kind() == "A") all.emplace_back(seeds_line(m.name), "Ss");
+        for (auto const& was : m.rules->earlier) all.emplace_back(was_line(m.name, was.kind, m.type->kind()), "F");
     }
     return all;
 }
@@ -318,6 +337,8 @@ bool struct_ops::flush(void* v, delta_writer& f) const {
     bool erased = h.dirty & header::erased;
     if (auto* const life = erased ? life_in(v) : nullptr; life && life->rare_ && !life->rare_->endings.empty())
         return flush_endings(v, *life, f);
+    bool const has_others = unknown(v);
+    if (has_others && !erased) erase_other_forms(v);
     if (converts_ && !erased) write_back(v);
     auto start = f.out.size();
     removal gone;
@@ -352,10 +373,10 @@ bool struct_ops::flush(void* v, delta_writer& f) const {
     }
     for (; x && other != x->end(); ++other) one_unknown(*other);
     if (x) x->tidy();
-    if (!is_plain_ || unknown(v)) {
+    if (!is_plain_ || has_others) {
         if (written && !erased && !f.is_sweep) say_deadline(v, f, from, written);
         if (written && gone.empty()) say_life(v, f, from, written);
-        if (converts_ && !left && unknown(v)) lend_all(v);
+        if (!left && unknown(v)) lend_all(v);
     }
     f.erased = below;
     f.more = left;
@@ -522,7 +543,7 @@ void struct_ops::join_members(void* v, delta_reader& a) const {
     }
     if (auto x = unknown(v)) {
         x->tidy();
-        if (converts_) lend_all(v);
+        lend_all(v);
     }
 }
 
@@ -551,7 +572,7 @@ std::uint64_t struct_ops::touched_by(bytes_view delta) const {
 void struct_ops::drop(void* v, removal const& r) const {
     each(v, [&](type_ops const& p, void* x) { p.drop(x, r); });
     if (auto x = unknown(v)) x->tidy();
-    if (converts_) lend_all(v);
+    if (converts_ || unknown(v)) lend_all(v);
 }
 
 void struct_ops::fold(void* v, folded_runs const& d) const {

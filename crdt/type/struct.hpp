@@ -10,18 +10,20 @@
 // undeclared fields. They are joined, stored and erased like the others. Empty members are not encoded, so adding a
 // member to a program changes no state.
 //
-// struct.cpp has turns, deltas and deadlines. The other files struct_*.cpp have states, JSON, ephemerals, lives and
-// conversions.
+// struct.cpp has turns, deltas and deadlines. The other files struct_*.cpp have states, JSON, ephemerals, lives,
+// conversions and retypings.
 #pragma once
 #include "field_rules.hpp"
 #include "kind_registry.hpp"
 #include "type_ops.hpp"
 #include "undeclared_fields.hpp"
+#include <span>
 #include <vector>
 
 namespace dunlin {
 
 class erase_wins;
+struct operation;
 
 class struct_ops final : public type_ops {
 public:
@@ -43,7 +45,8 @@ public:
     explicit struct_ops(std::string name);
     /// `maker` and `destroyer` construct and destroy the C++ struct. They are null for a type that has none.
     struct_ops(std::string name, std::size_t size, void (*maker)(void*), void (*destroyer)(void*),
-               std::vector<member> members, std::shared_ptr<field_description const> keys = {});
+               std::vector<member> members, std::shared_ptr<field_description const> keys = {},
+               std::string_view dropped = {});
 
     std::string const& name() const { return name_; }
     std::vector<member> const& members() const { return members_; } // sorted by id
@@ -55,11 +58,17 @@ public:
     bool has_layout_of(struct_ops const& other) const;
     /// Null if any string can be the key of an object.
     std::shared_ptr<field_description const> const& keys() const { return keys_; }
+    /// The stored names whose values the program gives up: fields, their members, types and spaces.
+    std::vector<std::string> const& dropped() const { return dropped_; }
     /// These two are about the declaration of the program: see description.hpp.
     bool checks_new_objects() const { return checks_new_objects_; }
     bool has_secrets() const { return has_secrets_; }
     /// True if the field with this id, which may be undeclared, or its earlier field has a value.
     bool has_value(void const* v, std::uint32_t id) const;
+    /// True if the member has no value. A change of a unique pair writes both fields, so an empty one counts there too.
+    bool lacks_first_value(void const* v, member const& m) const;
+    /// Null if there is none.
+    member const* with_number(unsigned number) const;
     /// The member at this offset.
     member const& at_offset(std::size_t offset) const;
     unsigned number_at(std::size_t offset) const { return at_offset(offset).number; }
@@ -157,7 +166,13 @@ public:
     member const* successor_of(std::uint32_t id) const;
     /// Lets `to`, which is the member or a copy of it, show the value of its earlier field.
     void lend(void const* v, member const& m, void* to) const;
+    /// Lends to all members, and marks those that are unreadable.
     void lend_all(void* v) const;
+    void copy_marks(void const* from, void* to) const;
+    /// True if an earlier field of the member still has a value.
+    bool has_earlier_write(void const* v, member const& m) const;
+    /// True if the field with this id, which is one of the two, lacks what the other one says.
+    bool is_outdated(void const* v, kind_registry::retyping const& r, std::uint32_t id) const;
     /// The kind and the bytes of the earlier value, if that was written last.
     std::optional<std::pair<char, std::string>> earlier_value(void const* v, member const& m) const;
     bool converts_to_text() const { return converts_to_text_; }
@@ -177,6 +192,7 @@ private:
     void (*destroy_)(void*);
     std::vector<member> members_;
     std::shared_ptr<field_description const> keys_;
+    std::vector<std::string> dropped_;
     bool checks_new_objects_ = false, has_secrets_ = false;
     bool may_end_, may_forget_;
     bool has_defaults_ = false, converts_ = false, converts_to_text_ = false;
@@ -219,6 +235,18 @@ private:
     void join_delta_of_life(void* v, delta_reader& a) const;
     void join_lives(void* v, void const* other, join_context const& j) const;
 
+    /// It may be declared or not. Null if the value lacks it.
+    void const* any_field(void const* v, std::string const& name, std::string const& kind) const;
+    std::span<kind_registry::retyping const> retypings_of(void const* v) const;
+    bool has_edited_text(void const* v, kind_registry::retyping const& r) const;
+    void mark_outdated(void* v) const;
+    void erase_other_forms(void* v) const;
+
+    void change_earlier_field(applying& a, kind_registry::retyping const& r) const;
+    void backfill(applying& a, member const& m, operation const& step) const;
+    /// Writes the value that the member borrows, and erases its earlier fields. A concurrent write wins. `converted` is
+    /// for a member that only the program can convert.
+    void convert(void* v, member const& m, std::optional<std::string> converted) const;
     void write_back(void* v) const;
     /// A newer program replaces the counter or the text `now`, which this one lacks. `was` has its earlier kinds.
     void supersede(void* v, kind_registry const& kinds, kind_registry::line const& now, std::string_view was) const;
@@ -240,10 +268,10 @@ struct declared_member {
     bool is_indexed;
 };
 void add_member(std::vector<struct_ops::member>& to, std::string const& prefix, declared_member const& m);
-/// The result is never freed. `key_words` is empty if any string can be a key.
+/// The result is never freed. `key_words` is empty if any string can be a key. Commas separate the names in `dropped`.
 struct_ops const& new_struct_ops(char const* name, std::size_t size, void (*maker)(void*), void (*destroyer)(void*),
                                  void (*add)(std::vector<struct_ops::member>&, std::string const&, std::size_t),
-                                 char const* key_words);
+                                 char const* key_words, char const* dropped);
 std::shared_ptr<field_description const> read_description(std::string_view text);
 /// Throws invalid_value.
 void check_assigned(field const& to, field_description const& as, bytes_view value);

@@ -23,6 +23,7 @@ struct earlier_write {
     std::uint64_t stamp = 0;
 
     std::string value() const { return raw_register(type->kind).shown(field); }
+    bool is_empty() const { return value() == register_ops::zero_of(type->kind); }
     std::optional<std::string> converted() const { return type && type->forth ? type->forth(value()) : std::nullopt; }
 };
 
@@ -195,11 +196,56 @@ void struct_ops::lend(void const* v, member const& m, void* to) const {
     if (letter == 'C') return static_cast<counter*>(to)->borrow(decoder(old.converted().value_or("\x80")).i());
     auto const& ops = *static_cast<register_ops const*>(m.type);
     if (!is_later_than(old, to) || !old.type->forth) return ops.give_back(to);
-    ops.borrow(to, old.converted());
+    auto const value = old.converted();
+    if (!value && !old.is_empty()) static_cast<field*>(to)->set_unreadable(true);
+    ops.borrow(to, value);
 }
 
+/// A snapshot has no schema, so it keeps the marks that it was made with.
 void struct_ops::lend_all(void* v) const {
-    for (auto const& m : members_) lend(v, m, at(v, m.offset));
+    bool const is_snapshot = head(v).place == header::frozen;
+    for (auto const& m : members_) {
+        if (!is_snapshot && m.type->kind()[0] == 'R') static_cast<field*>(at(v, m.offset))->set_unreadable(false);
+        if (converts_) lend(v, m, at(v, m.offset));
+    }
+    mark_outdated(v);
+}
+
+bool struct_ops::has_earlier_write(void const* v, member const& m) const {
+    return letter_of(m) && last_earlier_write(m, unknown(v)).type;
+}
+
+/// A value that cannot be converted stays as it is.
+void struct_ops::convert(void* v, member const& m, std::optional<std::string> converted) const {
+    auto const old = last_earlier_write(m, unknown(v));
+    if (!old.type) return;
+    auto const letter = letter_of(m);
+    auto* const now = at(v, m.offset);
+    if (letter == 'A' && is_unseeded(old, seeds_of(m, unknown(v)))) return;
+    if (letter == 'C' || (letter == 'R' && is_later_than(old, now))) {
+        if (!converted) converted = old.converted();
+        if (!converted && !old.is_empty()) return;
+        if (letter == 'C') {
+            *static_cast<counter*>(now) += decoder(converted.value_or("\x80")).i();
+        } else {
+            auto const& ops = *static_cast<register_ops const*>(m.type);
+            ops.offer(now, converted.value_or(std::string(ops.empty_value())));
+            register_ops::yield(now);
+        }
+    }
+    for (auto const& was : m.rules->earlier)
+        if (auto const* const found = unknown(v)->find(id_of(m, was))) found->type->erase(found->value);
+}
+
+bool struct_ops::has_edited_text(void const* v, kind_registry::retyping const& r) const {
+    auto const* const edited = static_cast<text const*>(any_field(v, r.name, r.new_kind));
+    earlier_type const was{r.old_kind[1]};
+    earlier_write old;
+    if (auto const* const string = any_field(v, r.name, r.old_kind); string && register_ops::has_write(string))
+        old = {&was, string, register_ops::stamp(string)};
+    member const m{r.name, r.new_id, 0, nullptr, 0};
+    if (shows_string(old, seeds_of(m, unknown(v)), edited && !edited->empty())) return false;
+    return (edited ? edited->str() : "") != (old.type ? old.value() : "");
 }
 
 std::optional<std::pair<char, std::string>> struct_ops::earlier_value(void const* v, member const& m) const {
@@ -218,12 +264,13 @@ void struct_ops::write_back(void* v) const {
         bool const is_reset = letter == 'C'
                                   ? static_cast<counter*>(now)->is_reset()
                                   : letter == 'R' && !is_written && static_cast<register_body*>(now)->is_dirty();
-        if (!is_written && !is_reset) continue;
+        if ((!is_written && !is_reset) || (is_written && register_ops::yields(now))) continue;
         for (auto const& was : m.rules->earlier) {
             auto const& ops = raw_register(was.kind);
             auto const id = id_of(m, was);
             auto const* const found = unknown(v) ? unknown(v)->find(id) : nullptr;
             if (!found && !head(v).up->schema_has(head(v), name_, id)) continue;
+            if (found && is_reset && register_ops::is_written(found->value)) continue; // as in a revert
             if (found && is_written) register_ops::raise_stamp(now, register_ops::stamp(found->value) + 1);
             auto const* const own = static_cast<register_ops const*>(m.type);
             if (auto const value = is_written && was.back ? was.back(own->shown(now)) : std::nullopt) {

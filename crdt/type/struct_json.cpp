@@ -1,8 +1,11 @@
 // Writes a struct as JSON, and finds the field that an operation names (operation.hpp).
 #include "../bytes/value.hpp"
+#include "../counter.hpp"
+#include "../text.hpp"
 #include "../tree_shape.hpp"
 #include "applying.hpp"
 #include "description.hpp"
+#include "register_ops.hpp"
 #include "struct.hpp"
 #include <algorithm>
 #include <boost/container/small_vector.hpp>
@@ -49,6 +52,37 @@ static bool is_name_with_kind(std::string_view text, std::string const& name, ty
            text.ends_with(type.kind());
 }
 
+/// Gives a single value its first value, unless it has one.
+static void fill(applying& a, type_ops const& type, operation const& step) {
+    if (step.name != fill_operation || !step.bytes || std::string_view("RXN").find(type.kind()[0]) == std::string::npos)
+        a.fail("this node's program cannot convert the field; upgrade all members first");
+    auto const value = a.value(type.kind()[1]);
+    auto* const v = a.reach();
+    if (!type.live(v) && static_cast<register_ops const&>(type).offer(v, value)) register_ops::yield(v);
+}
+
+void struct_ops::backfill(applying& a, member const& m, operation const& step) const {
+    auto* const v = a.reach();
+    if (m.is_guarded() && head(v).up) head(v).up->changes_guarded(head(v), m.name);
+    if (step.name == convert_operation && m.rules && !m.rules->earlier.empty())
+        return convert(v, m, step.bytes ? std::optional(a.value(m.type->kind().back())) : std::nullopt);
+    if (step.name == fill_operation && !lacks_first_value(v, m)) return;
+    a.go_on([&m](void* whole) { return at(whole, m.offset); });
+    if (m.type->live(a.reach()) && step.name == fill_operation) m.type->erase(a.reach()); // see lacks_first_value()
+    fill(a, *m.type, step);
+}
+
+/// A program at another node replaces the later field, as erase_other_forms() would there. An import brings old values,
+/// which somebody must still convert.
+void struct_ops::change_earlier_field(applying& a, kind_registry::retyping const& r) const {
+    if (!a.is_by_program() && find(r.new_id) && !successor_of(r.old_id))
+        a.fail("this value has an earlier type of the field, which this node's program does not convert any more; "
+               "declare that type again first");
+    if (!a.is_by_program() || r.new_kind[0] == 'R') return;
+    if (auto const* const now = any_field(a.reach(), r.name, r.new_kind))
+        (r.new_kind == "C" ? counter::of() : text::of()).erase(const_cast<void*>(now));
+}
+
 static void apply_to_field(type_ops const& type, applying& a) {
     if (!a.empties()) return type.apply(a);
     auto* const v = a.reach();
@@ -87,7 +121,8 @@ void struct_ops::apply(applying& a) const {
         name += (name.empty() ? "" : ".") + bytes_of_name(a.next()).value_or("");
         for (auto& m : members_) {
             if (!m.id || (m.name != name && !is_name_with_kind(name, m.name, *m.type))) continue;
-            a.enter(name_, m.name, description_of(*this, &m, m.id, a.kinds));
+            a.enter(name_, m.name, m.id, description_of(*this, &m, m.id, a.kinds), m.rules);
+            if (auto const* const step = a.backfill()) return backfill(a, m, *step);
             a.go_on([&m](void* v) {
                 if (m.is_guarded() && head(v).up) head(v).up->changes_guarded(head(v), m.name);
                 return at(v, m.offset);
@@ -108,8 +143,11 @@ void struct_ops::apply(applying& a) const {
                    "object, all holders need that version of the program");
         if (auto const* const was = a.argument().if_string(); was && a.replaces())
             supersede(a.reach(), *a.kinds, *line, a.empties() ? std::string_view(*was) : "");
+        for (auto const& r : a.kinds->retypings(name_))
+            if (r.old_id == id) change_earlier_field(a, r);
         a.go_on([id = id, line = line](void* v) { return unknown(v, true)->make(id, line->name, *line->type); });
-        a.enter(name_, line->name, description_of(*this, nullptr, id, a.kinds));
+        a.enter(name_, line->name, id, description_of(*this, nullptr, id, a.kinds), nullptr);
+        if (auto const* const step = a.backfill()) return fill(a, *line->type, *step);
         return apply_to_field(*line->type, a);
     }
     std::set<std::string> all;

@@ -19,13 +19,14 @@ void struct_ops::join_members(void* v, void const* other, join_context const& j)
         i.type->join(i.value, t ? t->value : nullptr, j);
     }
     mine->tidy();
-    if (converts_) lend_all(v);
+    lend_all(v);
 }
 
 void struct_ops::freeze(void const* from, void* to, owner& refusing) const {
     for (auto const& m : members_)
         if (is_life(*m.type) && !m.type->vacant(at(from, m.offset)))
             m.type->freeze(at(from, m.offset), at(to, m.offset), refusing);
+    if (unknown(from)) copy_marks(from, to);
 }
 
 void struct_ops::encode(void const* v, state_writer& s) const {
@@ -76,7 +77,7 @@ void struct_ops::decode(void* v, state_reader& l) const {
         if (!in.finished() || (type->vacant(value) && !l.is_copy)) return l.in.fail();
     }
     --l.depth;
-    if (converts_ && unknown(v)) lend_all(v);
+    if (unknown(v)) lend_all(v);
 }
 
 } // namespace dunlin

@@ -13,6 +13,7 @@
 #include "context/settings_check.hpp"
 #include "membership/probation_rule.hpp"
 #include "membership/space_keeper.hpp"
+#include "node_program.hpp"
 
 namespace dunlin {
 
@@ -24,13 +25,14 @@ struct node_body::all_features {
     sharding::shard_cleaner shard_cleaner;
     space_keeper keeper;
     node_leave leave;
+    node_program program;
     std::unique_ptr<node_archive> archive;
 
     explicit all_features(node_body& node)
         : decisions(node.parts, [&node](done_handler h) { node.start(std::move(h)); }),
           backup(node.parts, [&node] { return node.shard_figures(); }), purge(node.parts),
           repair(node.parts, node.sharded_), shard_cleaner(node.parts), keeper(node.parts),
-          leave(node.parts, decisions, node.sharded_, shard_cleaner, keeper),
+          leave(node.parts, decisions, node.sharded_, shard_cleaner, keeper), program(node.parts),
           archive(node.context.settings.archive().empty() ? nullptr : std::make_unique<node_archive>(node.parts)) {}
 };
 
@@ -38,7 +40,7 @@ node_body::node_body(any_io_executor executor, options const& o, std::optional<s
     : context(std::move(executor), o, std::move(outside)), features_(std::make_unique<all_features>(*this)),
       decisions(features_->decisions), backup(features_->backup), purge(features_->purge), repair(features_->repair),
       shard_cleaner(features_->shard_cleaner), keeper(features_->keeper), leave(features_->leave),
-      archive(features_->archive.get()) {
+      program(features_->program), archive(features_->archive.get()) {
     file.on_failed = [this](boost::system::error_code ec) { file_failed(ec); };
     members.on_change = [this] { members_changed(); };
     spaces.on_unique_field = [this] { decisions.foresee(); };
@@ -78,6 +80,7 @@ void node_body::shards_changed() {
     stand_in_if_needed();
     if (sharded_) sharded_->wake();
     shard_cleaner.wake();
+    program.wake();
 }
 
 health_stats node_body::health() const {
@@ -187,6 +190,15 @@ awaitable<void> node_body::start_archive(std::string saved) {
     }
 }
 
+/// The node runs meanwhile, because it may need the schema of its peers. Only a program in doubt waits for the result.
+void node_body::check_program() {
+    constexpr auto language = node_program::language::cpp;
+    auto waiting = program.may_refuse(language) ? std::exchange(starting_, {}) : std::vector<done_handler>();
+    context.tasks.spawn(program.check(language), [all = std::move(waiting)](boost::system::error_code ec) mutable {
+        for (auto& handler : all) std::move(handler)(ec);
+    });
+}
+
 void node_body::finish_start(boost::system::error_code ec) {
     if (!context.state.is(node_stage::failed)) context.state.enter(ec ? node_stage::created : node_stage::running);
     if (ec) {
@@ -210,6 +222,8 @@ void node_body::finish_start(boost::system::error_code ec) {
         }
         if (file.order()) context.tasks.spawn(repair.refill());
         if (members.links()) context.tasks.spawn(leave.follow_requests());
+        program.start();
+        if (!program_structs().empty()) check_program();
         members_changed();
         if (auto const& heir = file.heir(); heir && members.links()) members.links()->departures.remove_self(*heir);
     }
@@ -338,6 +352,7 @@ awaitable<void> node_body::shut_down(bool may_have_changes) {
     boost::system::error_code stranded;
     if (!context.has_file() && members.links()) stranded = co_await bequeath_rights(parts);
     co_await spaces.leave_silent();
+    program.stop();
     members.leave();
     boost::system::error_code unsaved;
     for (int attempt = 0; attempt < 2; ++attempt) { // the file may fail during the first

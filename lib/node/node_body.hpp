@@ -16,6 +16,7 @@ class node_archive;
 class node_backup;
 class node_decisions;
 class node_leave;
+class node_program;
 class node_purge;
 class node_repair;
 class space_keeper;
@@ -51,6 +52,7 @@ public:
     sharding::shard_cleaner& shard_cleaner;
     space_keeper& keeper;
     node_leave& leave;
+    node_program& program;
     node_archive* const archive; // null without options::archive
     /// A gateway adds its functions here, also before there is a sharded space.
     std::vector<std::weak_ptr<sharding::offers const>> shard_offers;
@@ -96,6 +98,7 @@ private:
     void stand_in_if_needed();
     awaitable<void> start_from_file();
     awaitable<void> start_archive(std::string saved);
+    void check_program();
     void finish_start(boost::system::error_code ec);
     void file_failed(boost::system::error_code ec);
     awaitable<void> give_up_start(boost::system::error_code why);

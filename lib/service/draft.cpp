@@ -3,9 +3,10 @@
 #include "../../crdt/counter.hpp"
 #include "../../crdt/expiry.hpp"
 #include "../../crdt/text.hpp"
-#include "../../crdt/type/description.hpp"
+#include "../../crdt/type/peer_rules.hpp"
 #include "../../crdt/type/register_ops.hpp"
 #include "../../net/explain.hpp"
+#include "../space/core/object/object.hpp"
 #include <cmath>
 #include <map>
 #include <set>
@@ -63,6 +64,18 @@ void check_member(std::string const& type, field_form::member const& m, field_co
     if (m.is_checked && !m.form->child)
         for (auto const& value : content.values) m.check(type, value.bytes());
     check_content(*m.form, content);
+}
+
+/// `form` lies `level` maps below the member `m` of the struct `type`.
+void check_below(peer_rules const& peers, field_form const& type, field_form::member const& m, field_form const& form,
+                 field_content const& content, std::size_t level) {
+    auto const letter = letter_of(form);
+    for (auto const& value : is_among(letter, "CBAE") ? std::span<dynamic_value const>() : content.values)
+        peers.check(type.name, m.stored_name, m.id, m.rules, value.bytes(),
+                    letter == 'M' ? std::optional(level) : std::nullopt);
+    for (std::size_t at = 0; at < content.parts.size(); ++at)
+        form.child ? check_below(peers, type, m, *form.child, content.parts[at], level + (letter == 'M'))
+                   : check_below(peers, form, form.members.at(at), *form.members[at].form, content.parts[at], 0);
 }
 
 // ---- an update that merges
@@ -131,6 +144,7 @@ bool reads_as(dynamic_field const& field, field_content const& content) {
         };
         return each(values.size(), is_same) && held == field.size();
     }
+    if (!field.is_readable()) return false;
     if (!field.exists() && (values.empty() || content.is_blank)) return true;
     if (values.empty() && letter == 'R')
         return field.has_bytes(static_cast<register_ops const*>(form.ops)->empty_value());
@@ -233,7 +247,13 @@ struct draft_operations {
 };
 } // namespace
 
+void check_for_peers(dynamic_field const& field, field_content const& content) {
+    if (auto const at = field.place_for_peers(); at.peers)
+        check_below(*at.peers, *at.type, *at.member, field.form(), content, at.level);
+}
+
 void write_content(dynamic_field const& field, field_content const& content) {
+    check_for_peers(field, content);
     if (!is_assigned(field.form())) field.erase();
     fill_content(field, content);
 }
@@ -246,11 +266,17 @@ void check_content(field_form const& form, field_content const& content) {
 
 void draft::write_to(pinned const& object) const {
     dynamic_ref const whole(object, type.form());
+    check_for(object_in(object).type()->peers);
     for (auto const& [member, content] : fields)
         if (merges && adds_up(*member->form))
             refuse_doubling(whole[*member], content, type.name() + "." + member->name);
     for (auto const& [member, content] : fields)
         merges ? write_difference(whole[*member], content, false) : write_content(whole[*member], content);
+}
+
+void draft::check_for(peer_rules const* peers) const {
+    if (!peers || !peers->has_demands()) return;
+    for (auto const& [member, content] : fields) check_below(*peers, type.form(), *member, *member->form, content, 0);
 }
 
 bool draft::needs_object() const {

@@ -22,6 +22,8 @@ inline char letter_of(field_form const& form) { return form.members.empty() ? fo
 void write_content(dynamic_field const& field, field_content const& content);
 /// Throws invalid_value if a member of a struct inside would refuse its value, so that no write stops halfway.
 void check_content(field_form const& form, field_content const& content);
+/// Throws if the program of a peer would refuse this content in the field.
+void check_for_peers(dynamic_field const& field, field_content const& content);
 
 struct draft {
     dynamic_type type;
@@ -35,6 +37,8 @@ struct draft {
     bool needs_object() const;
     /// For a holder: throws what write_to() and a new object with this key would.
     void check(std::string const* new_key) const;
+    /// Throws if the program of a peer refuses a value. `peers` may be null.
+    void check_for(peer_rules const* peers) const;
     /// Operations that do what write_to() does, in any program that has the type.
     std::vector<operation> operations() const;
 };

@@ -39,24 +39,13 @@ void apply_change(write_request const& r, pinned const& object, std::function<vo
                            list->words.is_array() ? list->words.get_array().if_contains(k) : nullptr);
 }
 
-/// A change of one field of a unique pair also writes the other, even if that is still empty.
-static bool is_filled(object const& o, std::uint32_t field) {
-    if (!o.made_by()->has_value(o.value(), field)) return false;
-    auto const m = std::ranges::find(o.made_by()->members(), field, &struct_ops::member::id);
-    if (m == o.made_by()->members().end() || !m->rules || !m->rules->is_paired) return true;
-    boost::json::value shown;
-    m->type->to_json(static_cast<char const*>(o.value()) + m->offset, shown);
-    return shown != "" && shown != 0 && !shown.is_null();
-}
-
 verdict check_condition(write_condition const& wanted, object const& o) {
     auto const matches = [&](std::vector<std::string> const& tags) {
         return o.shows() && (std::ranges::count(tags, "*") || std::ranges::count(tags, entity_tag(object_json(o))));
     };
     if (wanted.if_match && !matches(*wanted.if_match)) return verdict::no_match;
     if (wanted.version && *wanted.version != version_of(snapshot_bytes(o))) return verdict::no_match;
-    if (wanted.if_none_match && matches(*wanted.if_none_match)) return verdict::has_match;
-    return wanted.unwritten && is_filled(o, *wanted.unwritten) ? verdict::has_match : verdict::made;
+    return wanted.if_none_match && matches(*wanted.if_none_match) ? verdict::has_match : verdict::made;
 }
 
 std::string entity_tag(std::string_view json) {

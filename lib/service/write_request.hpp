@@ -29,8 +29,7 @@ struct write_condition {
     using tags = std::optional<std::vector<std::string>>; // from entity_tag(), or "*" for any object that exists
     std::optional<std::uint64_t> life{};                  // see pinned::life(); another one counts as missing
     tags if_match{}, if_none_match{};
-    std::optional<std::uint64_t> version{};   // version_of() its snapshot
-    std::optional<std::uint32_t> unwritten{}; // the id of a field that has no value
+    std::optional<std::uint64_t> version{}; // version_of() its snapshot
 };
 
 /// With a key, a repeated request gets the first result, and changes nothing (kept_reply.hpp).
@@ -119,7 +118,7 @@ enum class verdict : std::uint8_t {
     made,
     in_turn,         // see may_share_entry
     no_match,        // if_match or `version`
-    has_match,       // if_none_match or `unwritten`
+    has_match,       // if_none_match
     key_reused,      // another request had this repeat key
     too_many_kept,   // see kept_max
     too_many_copies, // `value` says why

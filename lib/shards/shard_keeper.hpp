@@ -166,9 +166,9 @@ private:
     bool stands_in_;
     std::function<void()> const wake_;
     std::vector<shard> shards_;
-    std::vector<struct_ops const*> types_;
-    std::string own_fields_;                // as in the record
-    std::vector<std::string> other_fields_; // the schema lines that only other nodes declare
+    std::vector<struct_ops const*> types_, accepted_; // the latter need no further check
+    std::string own_fields_;                          // as in the record
+    std::vector<std::string> other_fields_;           // the schema lines that only other nodes declare
     cluster_facts facts_;
     peer_reports peers_;
     std::uint64_t records_version_ = 0; // of the catalog, when records_ were copied

@@ -104,8 +104,10 @@ void shard_keeper::learn_fields() {
 
 void shard_keeper::declare(struct_ops const& type) {
     constexpr std::size_t bytes_max = 256 << 10; // a record must fit into an entry
-    if (std::ranges::count(types_, &type)) return;
+    if (std::ranges::count(accepted_, &type)) return;
     check_type_of_shard(type);
+    if (node_.spaces.at("main")->admit(type, name_)) accepted_.push_back(&type);
+    if (std::ranges::count(types_, &type)) return;
     types_.push_back(&type);
     node_.spaces.at("main")->note_sharded(type.name(), name_);
     if (type.is_transactional()) own_fields_ += type.name() + '\0' + transactional_line + '\0' + "F\n";

@@ -26,7 +26,7 @@ space_body::space_body(space_setup setup)
           {context_, file_, types_, log_, gossip_, objects_, turns_, runs_, checkpoints_, lister_},
           [this](struct_ops const& ops) -> object_type& { return type_of(ops, true); },
           [this](struct_ops const& ops) { declare_if_it_has_work(ops); }) {
-    types_.registry.share(context_.setup.created);
+    types_.registry.share(context_.setup.created, context_.setup.program);
 }
 
 // ---- work for several parts
@@ -43,7 +43,11 @@ object_type& space_body::type_of(struct_ops const& ops, bool reserved) {
     thread_check::scope inside(context_.threads());
     auto& name = ops.name();
     auto known = types_.registry.find(name);
-    if (known && (known->ops == &ops || (known->known && known->ops->has_layout_of(ops)))) return *known;
+    if (known && known->accepted == &ops) return *known;
+    if (known && (known->ops == &ops || (known->known && known->ops->has_layout_of(ops)))) {
+        if (admit(ops) && known->ops == &ops) known->accepted = &ops;
+        return *known;
+    }
     if (!reserved && (name.empty() || name.size() > name_bytes_max || !is_utf8(name) || name.starts_with("dunlin")))
         throw boost::system::system_error(node_errc::bad_name, "type '" + printable(name) + "'");
     if (known && known->known)
@@ -55,6 +59,7 @@ object_type& space_body::type_of(struct_ops const& ops, bool reserved) {
     if (known && turns_.in_atomic() && std::ranges::any_of(known->by_hash->all(), is_busy))
         throw_bad_call("the first use of the type '" + name +
                        "' is inside an atomic, while the node is changing one of its objects: declare it at the start");
+    admit(ops);
     auto& type = types_.registry.of(ops);
     if (known) {
         // The pins keep eviction away, which would begin a new turn to return the rights of an object.
@@ -71,9 +76,19 @@ object_type& space_body::type_of(struct_ops const& ops, bool reserved) {
     return type;
 }
 
+/// A shard relies on the check in `main`, because a new shard lacks the fields of earlier programs.
+bool space_body::admit(struct_ops const& type, std::string const& sharded_space, bool is_used) {
+    if (context_.setup.is_shard || type.members().empty() || type.name().starts_with("dunlin")) return true;
+    auto const* const schema = types_.schema.get();
+    bool const is_final = schema && gossip_.synced() && !objects_.is_unknown(*schema);
+    types_.schema.admit(type, sharded_space, is_used, is_final);
+    return is_final;
+}
+
 void space_body::declare_if_it_has_work(struct_ops const& ops) {
     auto const* const used = types_.registry.find(ops.name());
     if (context_.ended() || (used && used->known) || sharded_types_.contains(ops.name())) return;
+    admit(ops, {}, false);
     auto const has_target = [](auto const& m) { return m.rules && m.rules->is_set; };
     if (ops.has_lives() || ops.may_end() || ops.has_secrets() || std::ranges::any_of(ops.members(), has_target))
         type_of(ops);
@@ -162,7 +177,6 @@ void space_body::file_failed() {
 void space_body::own(writer_id const& w) {
     context_.own(w);
     types_.codec.own(self());
-    types_.schema.own(w.node);
     log_.stamps().own(self());
     turns_.own();
     gossip_.own(*this);
@@ -174,7 +188,7 @@ void space_body::end_changes() {
     if (stopped() || context_.state.is(run_stage::draining)) return;
     if (context_.state.is(run_stage::leaving)) context_.state.enter(run_stage::serving); // for the last changes
     features_.draining();
-    if (types_.schema.has_unmarked_secrets() && turns_.may_housekeep()) types_.schema.publish_secrets();
+    if (types_.schema.has_news() && turns_.may_housekeep()) types_.schema.publish_news();
     turns_.seal();
     checkpoints_.finish();
     // A space that is shut out takes no changes anyway, and must stay silent.

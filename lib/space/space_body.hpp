@@ -99,6 +99,8 @@ public:
     /// Declares a struct of this program, and returns its type. If only the schema knew the type, this seals the turn
     /// and moves the objects to new addresses. `reserved`: the name may begin with "dunlin".
     object_type& type_of(struct_ops const& ops, bool reserved = false);
+    /// See space_schema::admit(), which type_of() calls. Returns false if the type has to be checked again.
+    bool admit(struct_ops const& type, std::string const& sharded_space = {}, bool is_used = true);
     /// For a stored type that the program has not used: declares it if it needs work or hides secrets without a call.
     void declare_if_it_has_work(struct_ops const& ops);
     /// Throws bad_call if this is a shard, and the key belongs to another one.

@@ -77,7 +77,7 @@ bool was_written(space_body& here, std::string const& type) {
 }
 
 void publish_type(space_body& here, object_type& type) {
-    here.types().schema.describe(type, here.context().setup.node);
+    here.types().schema.describe(type);
     here.seal();
 }
 

@@ -135,6 +135,8 @@ std::shared_ptr<copied_space> const& attempt::space_of(query_scope const& in, st
     auto& found = spaces_[name];
     if (found) return found;
     note_place(in);
+    if (auto& known = *shared_->spaces[name].schema; !known.kinds().peers)
+        known.share(nullptr, main_.body()->context().setup.program);
     return found = std::make_shared<copied_space>(copied_space{
                name, shared_->spaces[name].schema, main_.body()->context().setup.threads, is_closed_ ? nullptr : this});
 }

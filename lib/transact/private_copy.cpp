@@ -20,6 +20,7 @@ pinned private_copy::make(std::shared_ptr<copied_space> from, struct_ops const& 
     host->allows_changes = true;
     host->from_ = std::move(from);
     host->type.schema = &host->kinds();
+    host->type.peers = host->kinds().peers;
     host->type.is_transactional = type.is_transactional() || type.members().empty();
     host->read_state_ = state;
     pinned made(nullptr, host->object_ = object::make(*host, host->type, key));

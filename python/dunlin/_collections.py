@@ -634,7 +634,12 @@ class List(_Collection, MutableSequence[T]):
         if isinstance(index, slice):
             return list(self._elements(index))
         if isinstance(self._element, Watched):
-            return self._element.from_native(note_read(self._field, _index(index), self._field.state_at(_index(index))))
+            native, codec = self._field.state_at(_index(index)), self._element.codec
+            value = self._element.from_native(native)
+            with contextlib.suppress(BadValue):  # a dataclass is assigned without the members that this program lacks
+                native = codec.to_native(value) if codec.kind == "v" else native
+            note_read(self._field, _index(index), native)
+            return value
         if self._has_views:
             return self._part(self._element, self._field.field_at(_index(index)))
         value = next(self._copies([self._field.state_at(_index(index))]))

@@ -9,9 +9,10 @@ from typing import Annotated, Any, Union, get_args, get_origin
 from . import _native
 from ._forms import CounterForm, ExpiryForm, Form, SetForm, TextForm
 from ._references import Later
-from ._values import Codec, Reference, codec_of, inside_optional
+from ._values import Codec, Reference, codec_of, inside_optional, is_rule
 
 NO_DEFAULT: Any = object()
+_ON_ERASE = ("cascade", "set_none", "protect")
 _LIMITS = {"ge": "min", "le": "max", "gt": "above", "lt": "below", "min_length": "min_length", "max_length": "max_length"}
 
 
@@ -34,7 +35,17 @@ class Declared:
 
     def on_erase(self) -> list[str]:
         """The rules for the erase of its target. It may have one."""
-        return [word for word in ("cascade", "set_none", "protect") if getattr(self, word)]
+        return [word for word in _ON_ERASE if getattr(self, word)]
+
+    def with_rules_of(self, base: "Declared") -> "Declared":
+        """For a field that a subclass declares again. It keeps each rule that it does not give itself."""
+        unset = Declared()
+        kept = {one.name: getattr(base, one.name) for one in dataclasses.fields(self) if getattr(self, one.name) is getattr(unset, one.name)}
+        has_start = self.default is not NO_DEFAULT or self.default_factory or self.required
+        for name in [*["default", "default_factory", "required"] * bool(has_start), *_ON_ERASE * bool(self.on_erase())]:
+            kept.pop(name, None)
+        kept["limits"] = tuple((dict(base.limits) | dict(self.limits)).items())
+        return dataclasses.replace(self, **kept)
 
     def earlier(self) -> list[Codec]:
         return [codec_of(one) for one in (self.was if isinstance(self.was, tuple) else (self.was,))]
@@ -84,8 +95,11 @@ def field(
     return Declared(default, default_factory, cascade, stored_as, was, convert, required, secret, limits, *rules)
 
 
-def take_limits(hint: Any, limits: list[tuple[str, object]]) -> Any:
-    """Returns the annotation without the limits that pydantic and annotated-types put into it, and adds them to the list."""
+def take_limits(hint: Any, limits: list[tuple[str, object]] | None) -> Any:
+    """Returns the annotation without the limits that pydantic and annotated-types put into it, and adds them to the list.
+
+    Without a list, it leaves out all their rules.
+    """
     arguments = get_args(hint)
     if get_origin(hint) in (UnionType, Union) and len(arguments) == 2 and type(None) in arguments:
         return take_limits(arguments[arguments[0] is type(None)], limits) | None
@@ -93,6 +107,9 @@ def take_limits(hint: Any, limits: list[tuple[str, object]]) -> Any:
         return hint
     kept = []
     for mark in (one for given in arguments[1:] for one in getattr(given, "metadata", [given]) if one is not None):
+        if limits is None:
+            kept += [mark] * (not is_rule(mark))
+            continue
         found = {name: getattr(mark, name) for name in _LIMITS if getattr(mark, name, None) is not None}
         limits += [(_LIMITS[name], limit) for name, limit in found.items()]
         fields = dataclasses.fields(mark) if dataclasses.is_dataclass(mark) else ()
@@ -185,12 +202,14 @@ def _earlier_types(form: Form, declared: Declared) -> list[str]:
         if len(earlier) != 1 or not kind:
             raise TypeError("convert= needs one type in was=, and a field with a single value")
         if form.name.startswith("indexed<"):
-            raise TypeError("an index cannot call convert=; leave that out, or the index")
+            raise TypeError("an index cannot call convert=; add the index after backfill(), when you delete was= and convert=")
         if earlier[0].kind == kind:
             raise TypeError("both types are stored alike, so old values cannot be told from new ones; use a new name")
         return ["was_raw", earlier[0].name]
-    if earlier and not (kind or isinstance(form, TextForm | CounterForm)):
-        raise TypeError("only a single value, a Counter or a Text can have was=; give this field a new name")
+    is_merged = form.name.removeprefix("indexed<").startswith(("flag", "maximum", "minimum"))
+    if earlier and (is_merged or not (kind or isinstance(form, TextForm | CounterForm))):
+        raise TypeError("only a plain value, a Counter or a Text can have was=; give this field a new name")
     inner = form.codec and kind and inside_optional(form.codec)
     by_kind = {one.kind: one for one in (*([inner] if inner else []), *earlier) if one.kind != kind}
-    return [word for one in by_kind.values() for word in ("was", one.name)]
+    alike = [word for one in earlier if one.kind == kind for word in ("was_alike", one.name)]
+    return [word for one in by_kind.values() for word in ("was", one.name)] + alike

@@ -37,7 +37,7 @@ class _FrozenSet(Marked, set[Any]):
         return repr(set(self))
 
 
-def _members(of: Any) -> dict[str, Any]:
+def members_of(of: Any) -> dict[str, Any]:
     """The annotations of the class of a model or a dataclass. Other classes have none."""
     if hasattr(of, "model_validate_json"):
         return {name: one.annotation for name, one in of.model_fields.items()}
@@ -55,7 +55,7 @@ def frozen(value: Any) -> Any:
         return (_FrozenList if kind is list else _FrozenSet)(map(frozen, value))
     if issubclass(kind, tuple):
         return getattr(kind, "_make", kind)(map(frozen, value))
-    for name in _members(kind):
+    for name in members_of(kind):
         object.__setattr__(value, name, frozen(getattr(value, name)))
     for name, part in (extra := getattr(value, "__pydantic_extra__", None) or {}).items():
         extra[name] = frozen(part)
@@ -71,7 +71,7 @@ def require_frozen(hint: Any, outer: tuple[type, ...] = ()) -> None:
         return
     if issubclass(kind, _CONTAINERS) and kind not in (list, dict, set):
         raise TypeError(f"changes inside a {kind.__name__} would be lost; use a list, a dict or a set")
-    if members := _members(kind):
+    if members := members_of(kind):
         declared: Any = kind
         if not (declared.model_config.get("frozen") if hasattr(kind, "model_config") else declared.__dataclass_params__.frozen):
             raise TypeError(f"changes inside a {kind.__name__} would be lost; declare it with frozen=True")

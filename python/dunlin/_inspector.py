@@ -27,7 +27,6 @@ from urllib.parse import parse_qsl, quote, unquote, urlsplit
 
 from . import _native
 from ._arguments import require_argument
-from ._changes import _known_classes
 from ._declarations import NO_DEFAULT
 from ._errors import Error, error
 from ._forms import (
@@ -40,9 +39,8 @@ from ._forms import (
     ObjectForm,
     SetForm,
 )
-from ._life import Life
 from ._node import Node
-from ._object import Object, followers_of, type_of
+from ._object import Object, followers_of, known_classes, type_of
 from ._sharded import used_in_shards
 from ._tree import TreeForm
 from ._values import Codec, Reference, Watched, inside_optional, strictly
@@ -140,11 +138,9 @@ def _describe(cls: type[Object], setup: dict[str, Any]) -> None:
                 setup["references"].setdefault(cls._name, {})[_stored_name(cls, name)] = reference
 
 
-def _main_classes(life: Life, node: _native.Node) -> dict[str, type[Object]]:
+def _main_classes(node: _native.Node) -> dict[str, type[Object]]:
     """Those that are neither sharded nor the elements of a collection. A class can be in shards without `sharded=`."""
-    known, elsewhere = _known_classes(), set()
-    for part in list(life.sharded.values()):
-        elsewhere.update(json.loads(_native.stored_sharded_fields(part.of(node))))
+    known, elsewhere = known_classes(), set(_native.types_in_shards(node))
     for cls in known.values():
         inner: Form | Watched
         for inner in cls._forms.values():
@@ -297,20 +293,20 @@ class _Inspector:
             is_ours = any(wishes.get(name, "").startswith("dunlin") for name in ("space", "type"))
             return _json({"allowed": list(wishes) if may_write and not is_ours else []})
         space, name = map(unquote, [*parts.path.split("/"), "", ""][2:4])
-        changed = _known_classes().get(name) if request.method == "PATCH" else None
+        changed = known_classes().get(name) if request.method == "PATCH" else None
         if refusal := changed and _refusal_of_program(changed, request.body):
             return refusal
         body = _with_defaults(changed, request.body) if changed and request.headers.get("if-none-match") == "*" else request.body
         node = yield from self._life.started()
-        if may_write and space == "main" and (used := _main_classes(self._life, node).get(name)):  # it may get its first object here
+        if may_write and space == "main" and (used := _main_classes(node).get(name)):  # it may get its first object here
             node.space("main").declare(type_of(used))
         found = yield from self._ask(request.method, target, request.headers, body)
         if parts.path != "/inspector/setup" or found.status != HTTPStatus.OK:
             return found
         setup = json.loads(found.body)
-        for cls in _known_classes().values():
+        for cls in known_classes().values():
             _describe(cls, setup)
-        return _json(setup | {"classes": list(_main_classes(self._life, node)) if may_write else []})
+        return _json(setup | {"classes": list(_main_classes(node)) if may_write else []})
 
     def _ask(self, method: str, target: str, sent: Mapping[str, str] | None = None, body: bytes = b"") -> Steps[_Answer]:
         native = self._native_for((yield from self._life.started()), target)
@@ -324,7 +320,7 @@ class _Inspector:
 
     def _native_for(self, node: _native.Node, target: str) -> "_native.Inspector":
         """Each run of the node gets its own. A class may be defined at any time, so each request looks for new ones."""
-        known = _known_classes()
+        known = known_classes()
         with self._lock:
             if not self._of_run or self._of_run[0] is not node:
                 self._of_run = node, _native.Inspector(node), set()

@@ -159,5 +159,5 @@ def keys_of(codec: Codec, *, is_map: bool = False) -> Keys:
     for struct in codec.structs:
         is_generated = getattr(getattr(struct.__eq__, "__code__", None), "co_filename", "") == "<string>"
         if not is_generated or any(f.init and not f.compare for f in dataclasses.fields(struct)):
-            warn(f"a Set or a Map compares all members of a {struct.__name__}, and ignores its own rule for ==")
+            raise TypeError(f"a Set or a Map compares all members of a {struct.__name__}; remove its own rule for ==, or use a List")
     return Keys(codec) if type(codec) in (Codec, Reference) else _AliasedKeys(codec, is_map)

@@ -2,7 +2,6 @@
 
 import asyncio
 import contextlib
-import functools
 import json
 import math
 import os
@@ -12,7 +11,7 @@ from typing import Any, Self, SupportsFloat, TypeVar, overload
 
 from . import _native
 from ._arguments import Duration, require_function, seconds, shown, text, typed, whole
-from ._changes import keep_classes_declared, look_at_stored
+from ._changes import check_program, keep_classes_declared
 from ._decisions import Decisions
 from ._dispatcher import Dispatcher, Handler, log
 from ._errors import Error, error
@@ -130,7 +129,7 @@ class Node(Space, Decisions):
         if workers is not None and (not isinstance(workers, SupportsFloat) or not workers >= 0):
             raise error("bad_option", f"workers={shown(workers)}: pass a number that is 0 or more")
         self._life = Life(texts, numbers, workers)
-        self._life.after_start = functools.partial(look_at_stored, self._life.sharded)
+        self._life.after_start = check_program
         self._life.set_up(keep_classes_declared)
         self._handles: dict[tuple[object, ...], Any] = {}
         super().__init__(Part(self._life, lambda node: node.space("main")))

@@ -1,5 +1,6 @@
 """Objects: turns the annotations of a class into a type of dunlin."""
 
+import collections
 import dataclasses
 import functools
 import importlib
@@ -14,7 +15,6 @@ from uuid import UUID
 from . import _native
 from ._arguments import SECRET, shown, text
 from ._attempt import running
-from ._caller import warn
 from ._collections import List, Map, Presence, Set
 from ._declarations import (
     NO_DEFAULT,
@@ -26,7 +26,7 @@ from ._declarations import (
     take_limits,
     target_of,
 )
-from ._errors import FIELD_NAMES, NotFound, error
+from ._errors import FIELD_NAMES, BadType, NotFound, error
 from ._fields import BoundedCounter, Expiry, Text
 from ._forms import (
     BoundedCounterForm,
@@ -67,7 +67,8 @@ from ._values import (
     SEARCHABLE,
     UNIQUE,
     codec_of,
-    warn_of_marks,
+    refuse_marks,
+    stored_native,
 )
 
 T = TypeVar("T")
@@ -97,6 +98,8 @@ _awaiting_targets: "weakref.WeakSet[type[Object]]" = weakref.WeakSet()  # a rule
 
 class ShardedSpace(Protocol):
     """The result of `Node.sharded`."""
+
+    _name: str
 
     def _place_of(self, cls: "type[Object]") -> Place: ...
     def _adopt(self, cls: "type[Object]") -> None: ...
@@ -134,6 +137,8 @@ class _Member:
             _native.keep_existing(instance)
         field = instance._field.member(self.name)
         field.erase()
+        if instance._dunlin_declared[self.name].default_factory and self.form.is_value and self.form.codec:
+            field.set(stored_native(self.form.codec, self.form.codec.blank()))  # or it would wait for a backfill
         note_removal(field)
 
 
@@ -234,7 +239,6 @@ _GUARANTEES = {
     "erase_wins": "_dunlin_erase_wins",
     "sharded": "_dunlin_sharded",
     "transactional": "_dunlin_transactional",
-    "validate": "_dunlin_validates",
 }
 
 
@@ -257,9 +261,11 @@ class Object(View, metaclass=_ObjectClass):
 
     The type has the name of the class, unless you give another: `class Page(dunlin.Object, name="page")`.
     With `erase_wins`, only `create` and `get_or_create` make an object, and a write to a missing one fails. A Unique field
-    and a cascade imply that. With `sharded`, the objects are in that sharded space. With `validate`, fields keep to the
-    ranges and lengths in their annotations, such as `Annotated[int, Field(ge=0)]`. With `transactional`, only transactions
-    change the objects; that implies `erase_wins`.
+    and a cascade imply that. With `sharded`, the objects are in that sharded space. With `transactional`, only
+    transactions change the objects; that implies `erase_wins`. `dropped` names the stored fields whose values it gives up.
+
+    Fields keep to the ranges and lengths in their annotations, such as `Annotated[int, Field(ge=0)]`. With `validate=False`,
+    pydantic's rules in the annotation of a whole field are left to others.
 
     The inspector names an object by the field `label`, and its table shows the fields in `columns`.
 
@@ -278,7 +284,9 @@ class Object(View, metaclass=_ObjectClass):
     _dunlin_transactional: ClassVar[bool] = False
     _dunlin_own_field: _native.Field  # the same as `_field`, unless a transaction shows its private copy there
     _dunlin_place: ClassVar[Place] = Place()
-    _dunlin_validates: ClassVar[bool] = False
+    _dunlin_validates: ClassVar[bool] = True
+    _dunlin_dropped: ClassVar[tuple[str, ...]] = ()
+    _dunlin_listing: ClassVar[_native.Listing]  # lets the nodes of this process know the class
     _dunlin_has_secret: ClassVar[bool] = False
     _dunlin_referring: ClassVar[frozenset[str]] = frozenset()  # the fields that can have a Ref, at any depth
     _dunlin_key: ClassVar[str] = ""  # the name of its Key
@@ -299,12 +307,14 @@ class Object(View, metaclass=_ObjectClass):
         transactional: bool = False,
         label: str | None = None,
         columns: Iterable[str] | None = None,
+        dropped: str | Iterable[str] = (),
         **options: Any,
     ) -> None:
         super().__init_subclass__(**options)
         cls._name = text(name or cls.__name__, "name")
         structs: dict[str, type[Object]] = {}
         cls._dunlin_validates = cls._dunlin_validates if validate is None else validate
+        cls._dunlin_dropped += tuple(text(one, "dropped") for one in ([dropped] if isinstance(dropped, str) else dropped))
         hints = _take_key(cls, _hints_of(cls))
         cls._dunlin_declared = {field: _declared_of(cls, field) for field in hints}
         bases = [base for base in cls.__bases__ if issubclass(base, Object)]
@@ -317,12 +327,12 @@ class Object(View, metaclass=_ObjectClass):
         cls._dunlin_erase_wins = cls._dunlin_erase_wins or has_unique
         cls._dunlin_has_secret = any(form.has_secret for form in cls._forms.values())
         _choose_view(cls, label, columns)
-        _warn_of_ignored_members(cls)
+        _refuse_ignored_members(cls)
         if cls.__dictoffset__ and cls.__setattr__ is object.__setattr__:  # a base class has no __slots__
-            cls.__setattr__ = _set_or_warn  # type: ignore[method-assign, assignment]
+            cls.__setattr__ = _set_known  # type: ignore[method-assign, assignment]
         declared = [(field, form.declaration()) for field, form in cls._forms.items()]
         key_words = ["key<sequence>"] if cls._dunlin_key_sequence else _KEY_WORDS[cls._dunlin_key_type]
-        words = ["typed", *["erase_wins"] * cls._dunlin_erase_wins, *key_words]
+        words = ["typed", *["erase_wins"] * cls._dunlin_erase_wins, *key_words, *(f"dropped<{one}>" for one in cls._dunlin_dropped)]
         if cls._dunlin_transactional:
             words.append("transactional")
             redirect_fields(cls)
@@ -397,6 +407,8 @@ class Object(View, metaclass=_ObjectClass):
             return f"{type(self).__name__}({', '.join(_shown_field(self, name, value) for name, value in self._dunlin_plain_copy().items())})"
         except NotFound:
             return f"<{type(self).__name__} {key(self)!r}, which is gone>"
+        except BadType:
+            return f"<{type(self).__name__} {key(self)!r}, which has a field that this program cannot read>"
 
 
 Object._dunlin_own_field = vars(Object)["_field"]
@@ -457,6 +469,13 @@ def type_of(cls: type[Object]) -> _native.Type:
     return cls._type
 
 
+def known_classes() -> dict[str, type[Object]]:
+    """Those that share their name with no other."""
+    found = list(classes)
+    uses = collections.Counter(cls._name for cls in found)
+    return {cls._name: cls for cls in found if uses[cls._name] == 1}
+
+
 def place_of(cls: type[Object]) -> Place:
     type_of(cls)  # refuses what is no class of objects
     return cls._dunlin_place
@@ -474,6 +493,7 @@ def _register(cls: type[Object], sharded: ShardedSpace | None) -> None:
         return
     _meet_earlier_children(cls)
     classes.add(cls)
+    cls._dunlin_listing = _native.Listing(cls._type, sharded._name if sharded else "")
     for name, declared in cls._dunlin_declared.items():
         if declared.stored_as:
             FIELD_NAMES[cls._name, declared.stored_as] = name
@@ -523,26 +543,20 @@ def declare_followers(cls: type[Object], space: _native.Space) -> None:
         space.declare(one)
 
 
-def _set_or_warn(self: Object, name: str, value: object) -> None:
+def _set_known(self: Object, name: str, value: object) -> None:
+    """A mixin may keep private attributes."""
     if not (name.startswith("_") or hasattr(type(getattr(type(self), name, None)), "__get__")):
-        warn(f"'{type(self).__name__}' has no field '{name}', so this value is not stored")
+        raise AttributeError(f"'{type(self).__name__}' has no field '{name}', so this value would not be stored")
     object.__setattr__(self, name, value)
 
 
-def _warn_of_ignored_members(cls: type[Object]) -> None:
-    for base in cls.__mro__[:-1]:
-        for name, value in vars(base).items():
-            where = f"'{base.__name__}.{name}'"
-            if name in cls._forms and base is cls:
-                continue
-            if name in cls._forms and not isinstance(value, _Member | _ValueMember | _native.CounterMember):
-                warn(f"{where} is ignored: in '{cls.__name__}' it is a field, and begins empty")
-            elif base is not cls:
-                continue
-            elif name in ("__init__", "__post_init__"):
-                warn(f"{where} is never called, because objects come from a node")
-            elif name[0].islower() and _is_field_type(value):
-                warn(f"{where} is no field; declare it with ':' instead of '='")
+def _refuse_ignored_members(cls: type[Object]) -> None:
+    for name, value in vars(cls).items():
+        where = f"'{cls.__name__}.{name}'"
+        if name in ("__init__", "__post_init__"):
+            raise error("bad_struct", f"{where} would never be called, because objects come from a node; use defaults, or a classmethod")
+        if name not in cls._forms and name[0].islower() and _is_field_type(value):
+            raise error("bad_struct", f"{where} is no field; declare it with ':' instead of '='")
 
 
 def _is_field_type(value: object) -> bool:
@@ -591,8 +605,10 @@ def _forms_of(cls: type[Object], hints: dict[str, Any], structs: dict[str, type[
                     "or a frozen dataclass"
                 )
             limits = list(declared.limits)
-            bare = take_limits(hint, limits) if cls._dunlin_validates else hint
+            bare = take_limits(hint, limits if cls._dunlin_validates else None)
             form = forms[name] = _form_of(bare, structs, declared.default, is_field=True)
+            if form.is_value and form.codec and form.codec.needs_default and declared.default is NO_DEFAULT:
+                declared = dataclasses.replace(declared, required=declared.required or not declared.default_factory)
             if declared.secret:
                 form.make_secret()
             marks = getattr(hint, "__metadata__", ())
@@ -601,27 +617,19 @@ def _forms_of(cls: type[Object], hints: dict[str, Any], structs: dict[str, type[
             form.rules += pair_words(name, cls._dunlin_declared) + " searchable" * (SEARCHABLE in marks)
         except (TypeError, ValueError, OverflowError) as problem:
             raise error("bad_struct", f"the field '{name}' of '{cls.__name__}': {problem}") from None
-        has_default = declared.default is not NO_DEFAULT or declared.default_factory or declared.required
-        if not has_default and form.is_value and form.codec and form.codec.needs_default:
-            warn(
-                f"'{cls.__name__}.{name}' reads as {form.codec.blank()!r} until it is written; "
-                "give it a default with '=', or add '| None'"
-            )
     return forms
 
 
 def _declared_of(cls: type[Object], name: str) -> Declared:
-    """A class inherits a default and rules, unless it declares the field anew. A secret stays one."""
-    bases = (base._dunlin_declared for base in cls.__mro__[1:] if issubclass(base, Object))
-    inherited = next((declared[name] for declared in bases if name in declared), Declared())
-    if name not in vars(cls) and name not in inspect.get_annotations(cls):
-        return inherited
-    given = vars(cls).get(name, NO_DEFAULT)
-    if isinstance(given, Declared):
-        return dataclasses.replace(given, secret=given.secret or inherited.secret)
-    if dataclasses.replace(inherited, default=NO_DEFAULT, default_factory=None, secret=False) != Declared():
-        warn(f"'{cls.__name__}.{name}' is declared anew, so it loses the rules of its base class; repeat them with dunlin.field()")
-    return Declared(given, secret=inherited.secret)
+    """A class inherits the default and the rules of a field, also from a mixin."""
+    declared = Declared()
+    for base in reversed(cls.__mro__):
+        if base is not cls and issubclass(base, Object):
+            if name in vars(base):
+                declared = base._dunlin_declared.get(name, declared)
+        elif name in vars(base) and not inspect.isdatadescriptor(given := vars(base)[name]):
+            declared = (given if isinstance(given, Declared) else Declared(given)).with_rules_of(declared)
+    return declared
 
 
 def _form_of(hint: Any, structs: dict[str, type[Object]], default: object = NO_DEFAULT, *, is_field: bool = False) -> Form:
@@ -631,7 +639,7 @@ def _form_of(hint: Any, structs: dict[str, type[Object]], default: object = NO_D
         if default is not NO_DEFAULT and default is not None:
             raise TypeError("an Ephemeral has no default value; it begins as None")
         inner = functools.reduce(operator.or_, [one for one in typing.get_args(base) if one is not type(None)])
-        warn_of_marks(hint, [mark for mark in marks if mark != "ephemeral"])
+        refuse_marks(hint, [mark for mark in marks if mark != "ephemeral"])
         return EphemeralForm(codec_of(inner))
     form = _merging_form(base, structs)
     view = next((mark for mark in marks if mark in ("maximum", "minimum")), None)
@@ -643,7 +651,7 @@ def _form_of(hint: Any, structs: dict[str, type[Object]], default: object = NO_D
     of_value = [] if form else [mark for mark in marks if mark not in FIELD_MARKS]
     indexing = ("indexed", UNIQUE) if is_field else ("indexed",)
     is_indexed = any(mark in indexing for mark in marks)
-    warn_of_marks(hint, [mark for mark in marks if mark not in (*used, *of_value, *indexing, *[SEARCHABLE] * is_field)])
+    refuse_marks(hint, [mark for mark in marks if mark not in (*used, *of_value, *indexing, *[SEARCHABLE] * is_field)])
     if form is None:
         codec = codec_of(Annotated[base, *of_value] if of_value else base)
         if not codec.has_order and (view or is_indexed):
@@ -671,7 +679,7 @@ def _merging_form(hint: Any, structs: dict[str, type[Object]]) -> Form | None:
         if len(arguments) < needed:
             raise TypeError(f"say what the {hint.__name__} holds, as in Set[str] or Map[str, int]")
         if len(arguments) > needed:
-            warn(f"{hint!r} ignores {arguments[needed]!r}; its elements have one type")
+            raise TypeError(f"{hint!r} cannot have {arguments[needed]!r} too; its elements have one type")
     if origin is Set:
         return SetForm(codec_of(arguments[0]))
     if origin is Map:
@@ -701,11 +709,6 @@ def _element_form(cls: type[Object], structs: dict[str, type[Object]]) -> Form:
             f"'{cls._name}'; give one another name, as in class {cls.__name__}(dunlin.Object, name=...). If objects are "
             f"stored already, keep the names, and give {other.__name__} the fields of {cls.__name__}"
         )
-    for name, kind in declared.items():
-        if kind.startswith("indexed<") and not target_of(cls._forms[name]):
-            warn(
-                f"'{cls.__name__}.{name}' is not indexed in the elements of a Map or a List; queries find only objects"
-            )
     structs[cls._name] = cls
     return ObjectForm(cls._name, cls._of, cls._forms, cls._dunlin_table.first_values_of_element)
 

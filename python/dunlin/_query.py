@@ -24,7 +24,6 @@ from . import _conditions, _native, _rules
 from ._aggregates import aggregate_of, sum_of
 from ._arguments import count_of, require_argument, shown, text
 from ._attempt import Scope, in_transaction, origin_in, running
-from ._caller import warn
 from ._collections import Set
 from ._conditions import BOUNDS, Q, compared_as, condition, field_of
 from ._errors import BadValue, error
@@ -175,7 +174,8 @@ class Source(Generic[T]):
         if not self.expects_sequence or getattr(self.cls, "_dunlin_key_sequence", None):
             return
         if any(isinstance(number := typed_key(self.cls, key), int) and number in _RANDOM_KEYS for key in keys):
-            warn(
+            raise error(
+                "bad_call",
                 f"the keys that create() gives a {self.cls.__name__} are random, so their order says nothing about its age; "
                 f"declare `{self.cls._dunlin_key}: dunlin.Key[int] = dunlin.field(sequence=True)`, or order by a time"
             )

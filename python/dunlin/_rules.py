@@ -128,6 +128,12 @@ def row_of(of: Object, scope: Scope, values: dict[str, object]) -> Row:
     return key(of), changes_of(of, values, home_of(origin_in(scope))), life_of(of)
 
 
+def backfill_row(of: Object, scope: Scope, field: str, *, is_first: bool) -> _native.Values:
+    """The value from its factory, or the converted one that the object reads as."""
+    factory = of._dunlin_declared[field].default_factory
+    return row_of(of, scope, {field: factory() if is_first and factory else getattr(of, field)})[1]
+
+
 def erase(of: Object, scope: Scope) -> Steps[None]:
     if space := origin_in(scope):
         declare_followers(type(of), space)

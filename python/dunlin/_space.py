@@ -9,7 +9,7 @@ from contextvars import ContextVar
 from typing import Any, TypeAlias, TypeVar, cast, overload
 
 from . import _native, _rules
-from ._arguments import Duration, seconds, shown, typed, whole
+from ._arguments import Duration, seconds, text, typed, whole
 from ._attempt import (
     Scope,
     in_transaction,
@@ -18,6 +18,7 @@ from ._attempt import (
     refuse_in_transaction,
     running,
 )
+from ._declarations import Declared
 from ._errors import Error, error
 from ._life import Life, Part
 from ._located import checked
@@ -51,7 +52,6 @@ T = TypeVar("T", bound=Object)
 _RowAt: TypeAlias = tuple[type[Object], Scope, _rules.Row]
 _LOADS_MAX = 256  # at a time, so that the limit of the memory is checked in between
 _ROWS_MAX = 256  # at a time
-_FILLS_MAX = 128  # between two saves
 _SHARD_TOKENS_MAX = 32
 
 
@@ -325,31 +325,20 @@ class Space:
         return isinstance(self._of, Part) and bool(self._of.life.node) and self._of.native.has_ended()
 
     def _backfill(self, cls: type[Object], field: str) -> Steps[int]:
-        """Calls the default_factory of a field for each object that has no value in it. Returns how many it has changed.
+        """Gives a new field its first values, or rewrites those that it has under the type in `was`. Returns how many objects changed.
 
-        They are saved when it returns. If it is interrupted, call it again: it goes on with the others.
+        It calls the default_factory for each object that has no value in the field. To rewrite values, all members must run the
+        new program. The changes are saved when it returns. If it is interrupted, call it again: it goes on with the others.
         """
-        objects, declared = self.all(cls), cls._dunlin_declared.get(field)
-        is_flag = declared and cls._forms[field].name in ("flag", "indexed<flag>")  # it cannot tell False from no value
-        if not (declared and declared.default_factory and cls._forms[field].is_value and not is_flag):
-            raise error("bad_call", f"'{cls.__name__}' has no field {shown(field)} with a single value and a default_factory")
-        scope, factory, count, last = (yield from self._scope(cls)), declared.default_factory, 0, ""
-
-        is_paired = bool(declared.unique_with) or any(field in (one.unique_with or ()) for one in cls._dunlin_declared.values())
-
-        def is_empty(one: Object) -> bool:
-            """A change of one field of a unique pair also writes the other."""
-            return not one._field.member(field).exists() or (is_paired and not getattr(one, field))
-
-        def row_of(one: Object) -> Steps[_RowAt]:
-            scope = yield from self._scope(cls)
-            return cls, scope, _rules.row_of(one, scope, {field: factory()})
-
-        while keys := (yield from objects._keys(after=last, limit=_FILLS_MAX)):
-            found = (yield from _rules.load(cls, scope, keys)).values()
-            count += yield from _write_each("fill", list(filter(is_empty, found)), row_of)
-            yield (yield from self._get()).seal().saved()
-            last = keys[-1]
+        refuse_in_transaction("backfill()")
+        scope, declared = (yield from self._scope(cls)), cls._dunlin_declared.get(field, Declared())
+        run = _native.backfill(scope, type_of(cls), declared.stored_as or text(field, "field"))
+        try:
+            rows: list[_native.Values] = []
+            while lacking := (yield _native.backfill_step(scope, type_of(cls), run, rows)):
+                rows = [_rules.backfill_row(_rules.object_of(cls, scope, one), scope, field, is_first=is_first) for one, is_first in lacking]
+        finally:
+            count = run.end()
         return count
 
     def _create_many(self, cls: type[Object], rows: Iterable[Mapping[str, object]], /) -> Steps[int]:

@@ -6,7 +6,6 @@ import os
 import subprocess
 import sys
 import tempfile
-import warnings
 from collections.abc import Iterator
 from typing import Any
 
@@ -54,27 +53,32 @@ class StoredValues:
         self.spaces: dict[str, set[str]] = {}  # that have objects, by the name of their type
         self._known = known
         self._found: dict[tuple[str, str], tuple[str, list[str]]] = {}
-        self._hidden: dict[tuple[str, str], list[str]] = {}
+        self._refusals: dict[str, None] = {}  # of a node, in their order
+        self._hidden: set[tuple[str, str]] = set()  # the types and fields of those
 
     def read(self, data: str | os.PathLike[str]) -> None:
-        with warnings.catch_warnings(action="ignore"):
-            for line in _exported(data):
+        types, checked = list(map(type_of, self._known.values())), set()
+        for line in _exported(data):
+            if "schema" not in line:
                 self.spaces.setdefault(line["type"], set()).add(line["space"])
                 if cls := self._known.get(line["type"]):
                     self._check(cls, line)
+            elif line["schema"] not in checked:
+                checked.add(line["schema"])
+                for name, field, advice in _native.hidden_fields(line["schema"], types):
+                    self._refusals[advice] = None
+                    self._hidden.add((name, field))
 
     def lines(self) -> list[str]:
-        return [
+        return list(self._refusals) + [
             f"'{field}': {len(keys)} {'value is' if len(keys) == 1 else 'values are'} {what}, under keys such as "
             f"{', '.join(map(repr, keys[:_KEYS_SHOWN]))} ({first}). {_ADVICE[what]}"
             for (field, what), (first, keys) in sorted(self._found.items())
         ]
 
     def _check(self, cls: type[Object], line: dict[str, Any]) -> None:
-        key, stored = line["key"], json.dumps({cls._name: line["fields"]})
-        if (cls._name, stored) not in self._hidden:
-            self._hidden[cls._name, stored] = [one[1] for one in _native.hidden_fields(stored, [type_of(cls)])]
-        hidden = [(name, "lost", "the class has no field that shows it") for name in self._hidden[cls._name, stored]]
+        key = line["key"]
+        hidden = [(name, "lost", "a node refuses the class") for name in line["fields"] if (cls._name, name) in self._hidden]
         field, problems = _native.read_stored_object(type_of(cls), key, base64.b64decode(line["snapshot"]))
         names = {declared.stored_as: name for name, declared in cls._dunlin_declared.items()}
         # One problem counts for each field, and the later ones explain more.

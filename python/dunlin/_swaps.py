@@ -31,7 +31,7 @@ def _position(field: _native.Field, index: int) -> int:
     return index + field.size() if index < 0 else index
 
 
-def note_read(field: _native.Field, index: int, native: object) -> object:
+def note_read(field: _native.Field, index: int, native: object) -> None:
     read, assigned = _recent(threading.get_ident(), field.identity())
     if assigned:
         read.clear()
@@ -41,7 +41,6 @@ def note_read(field: _native.Field, index: int, native: object) -> object:
     read[at] = _digest(native)
     if len(read) > _READS_MAX:
         del read[next(iter(read))]
-    return native
 
 
 def note_assignment(field: _native.Field, index: int, native: object) -> dict[int, Any]:

@@ -7,21 +7,22 @@ import functools
 import json
 import math
 import numbers
+import re
 import types
 import typing
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextvars import ContextVar
 from datetime import date, datetime, time, timedelta
 from decimal import Decimal
-from typing import Annotated, Any, Literal, TypeAlias
+from typing import Annotated, Any, Literal, NoReturn, TypeAlias
 from uuid import UUID
 
 from . import _native
 from ._arguments import shown
 from ._attempt import running
-from ._caller import is_adding, warn
+from ._caller import is_adding
 from ._errors import as_bad_value, error
-from ._frozen import frozen, require_frozen
+from ._frozen import frozen, members_of, require_frozen
 from ._plain import Marked, exact_time
 from ._references import Later, Ref, key_for, key_type, key_words, refs_to, typed_key
 
@@ -50,7 +51,7 @@ _is_strict = ContextVar("dunlin.strict", default=False)
 
 @contextlib.contextmanager
 def strictly() -> Iterator[None]:
-    """For a check: reading raises for a stored value that does not fit, where it would otherwise only warn."""
+    """For a check: the error for a stored value that does not fit stays as the program has raised it."""
     before = _is_strict.set(True)
     try:
         yield
@@ -114,12 +115,9 @@ class _Known(Codec):
     def exact(self, value: object, nanoseconds: int) -> object:
         return exact_time(value, (self, nanoseconds))
 
-    def warn_of_other_type(self, member: str) -> None:
+    def refuse_other_type(self, member: str) -> NoReturn:
         what = f"'{self.structs[0].__name__}.{member}'" if member else f"{'a tuple of' if self.form == 'tuple' else 'an optional'} {self.parts[0][1].name}"
-        text = f"{what} was stored with another type, and reads as empty; keep the old type, and give the new one a new name"
-        if is_strict():
-            raise ValueError(text)
-        warn(text)
+        raise error("bad_struct", f"{what} was stored with another type; assign the field, or keep the old type and give the new one a new name")
 
 
 _PLACES_MAX = 255
@@ -274,6 +272,40 @@ class JsonCodec(Codec):
             raise ValueError("the stored text is not valid JSON; assign the field, or declare it as a str") from None
 
 
+def _omits_members(model: Any) -> bool:
+    """True if its JSON need not have each member. A missing one could not be told from one that it does not know."""
+    if not hasattr(model, "model_fields"):
+        return False
+    has_own_json = model.__pydantic_decorators__.model_serializers or not model.model_dump_json.__module__.startswith("pydantic")
+    return bool(has_own_json or model.__pydantic_root_model__ or any(getattr(one, "exclude_if", None) for one in model.model_fields.values()))
+
+
+def _require_constant(of: Any, name: str, factory: Any) -> None:
+    """For a member that a stored value lacks."""
+    if factory() != factory():
+        raise error("bad_struct", f"'{of.__name__}.{name}' has no stored value, and its factory would give another at each read; assign the field")
+
+
+def _model_words(hint: Any, outer: tuple[type, ...] = ()) -> str:
+    """The logical type of the JSON of a model, or of a part of it. It is "json" where it does not matter, or is unknown."""
+    origin, arguments = typing.get_origin(hint), [one for one in typing.get_args(hint) if one not in (type(None), ...)]
+    if origin is Annotated or (origin in (types.UnionType, typing.Union) and len(arguments) == 1):
+        return _model_words(arguments[0], outer)
+    if origin in (list, tuple, set, frozenset) and len(arguments) == 1:
+        return f"vector<{_model_words(arguments[0], outer)}>"
+    if hint in (int, float, timedelta, datetime, bool):
+        return _PLAIN[float if hint is int else hint].name
+    if origin is Literal or (isinstance(hint, type) and issubclass(hint, enum.Enum)):
+        with contextlib.suppress(TypeError):
+            return codec_of(hint).name.replace("int ", "double ", 1)
+    members = members_of(hint) if isinstance(hint, type) and hint not in outer else {}
+    if not members or getattr(hint, "model_config", {}).get("extra") in ("allow", "forbid") or _omits_members(hint):
+        return "json"
+    aliases = {name: one.serialization_alias or name for name, one in getattr(hint, "model_fields", {}).items()}
+    words = (f"{re.sub(r'[<>, =]', '_', aliases.get(name, name))} {_model_words(one, (*outer, hint))}" for name, one in members.items())
+    return f"struct<{', '.join(words)}>"
+
+
 class _Model(JsonCodec):
     """A model of pydantic. An empty field has the defaults of the model, and is None if a member has none."""
 
@@ -281,6 +313,10 @@ class _Model(JsonCodec):
         super().__init__()
         require_frozen(of)
         self._of = of
+        if (words := _model_words(of)) != "json":
+            self.name += f" model {json.dumps(words)}"
+        members = of.model_fields.items()
+        self._made = {name for name, one in members if one.default_factory and not getattr(one, "default_factory_takes_validated_data", False)}
         self.needs_default = any(member.is_required() for member in of.model_fields.values())
 
     def _store(self, value: Any) -> str:
@@ -292,7 +328,12 @@ class _Model(JsonCodec):
         return text
 
     def _read(self, native: str) -> object:
-        return frozen(self._of.model_validate_json(native) if native else None if self.needs_default else self._of())
+        if not native:
+            return None if self.needs_default else frozen(self._of())
+        value = self._of.model_validate_json(native)
+        for name in self._made - value.model_fields_set:
+            _require_constant(self._of, name, self._of.model_fields[name].default_factory)
+        return frozen(value)
 
     _copy = _read
 
@@ -313,6 +354,14 @@ class _Dataclass(_Known):
         self.is_simple = is_generated and len(fields) == len(hints) and not hasattr(of, "__post_init__")
         self.is_constant = False
         self.has_validator = self.has_validator or not self.is_simple
+
+    def require_default(self, name: str) -> None:
+        """For a member that is newer than a stored value."""
+        member = self.of.__dataclass_fields__[name]
+        if member.default_factory is not dataclasses.MISSING:
+            _require_constant(self.of, name, member.default_factory)
+        elif member.default is dataclasses.MISSING and self.members[name].needs_default:
+            raise error("bad_struct", f"'{self.of.__name__}.{name}' has no stored value; give it a default, or assign the field")
 
     def require_same(self, value: object, read: object) -> None:
         """Unlike !=, its second test works for NaN, and for a class without __eq__."""
@@ -381,23 +430,32 @@ class Watched:
 SEARCHABLE = "dunlin.searchable"
 UNIQUE = "dunlin.unique"  # a plain "unique" may be a comment of an earlier program
 KEY = "dunlin.key"
+_REMARKS = ("Doc", "DocInfo", "Unit", "WithJsonSchema", "Examples", "SkipJsonSchema")
 FIELD_MARKS = ("flag", "maximum", "minimum", "indexed", UNIQUE, SEARCHABLE)
 
 
-def warn_of_marks(annotation: Any, marks: Iterable[object]) -> None:
-    """For the metadata of an Annotated that have no effect. Other strings are comments."""
+def refuse_marks(annotation: Any, marks: Iterable[object]) -> None:
+    """For the metadata of an Annotated that dunlin has not used. Those that are no rules may be meant for others."""
     for mark in marks:
         if isinstance(mark, Places):
-            warn(f"{annotation!r}: Places has no effect here; it must enclose a Decimal, without | None")
-        elif not isinstance(mark, str):
-            advice = "check values before you store them. A class with validate=True checks a range or a length of a whole field"
-            warn(f"{annotation!r}: dunlin ignores {mark!r}; {advice}")
-        elif mark == KEY:
+            raise TypeError(f"{annotation!r}: Places must enclose a Decimal, without | None")
+        if mark == KEY:
             raise TypeError("Key must enclose a whole field, as in id: Key[int]")
-        elif mark == UNIQUE:
+        if mark == UNIQUE:
             raise TypeError("Unique must enclose a whole field, as in Unique[str | None]")
-        elif mark in FIELD_MARKS:
-            warn(f"{annotation!r}: {mark.title()} has no effect here; it must enclose a whole field, without | None")
+        if mark in FIELD_MARKS:
+            raise TypeError(f"{annotation!r}: {str(mark).removeprefix('dunlin.').title()} must enclose a whole field, without | None; move it, or leave it out")
+        if is_rule(mark):
+            raise TypeError(
+                f"dunlin cannot enforce {mark!r} in {annotation!r}; only a whole field can have a range or a length. "
+                "Remove it, or put the value into a pydantic model"
+            )
+
+
+def is_rule(mark: object) -> bool:
+    """True for a constraint or a validator of pydantic or annotated-types."""
+    is_theirs = type(mark).__module__.partition(".")[0] in ("pydantic", "annotated_types")
+    return is_theirs and bool(getattr(mark, "metadata", True)) and type(mark).__name__ not in _REMARKS
 
 
 def inside_optional(codec: Codec) -> Codec | None:
@@ -430,28 +488,6 @@ def as_number(codec: Codec, bound: object) -> tuple[str, str] | None:
     return ("i", f"{bound // timedelta(microseconds=1)}000") if inner.form in ("time", "duration") and type(bound) is timedelta else None
 
 
-def _family(codec: Codec) -> str:
-    if codec.form == "tuple":
-        element = codec.parts[0][1]
-        return f"tuple {element.kind} {_family(inside_optional(element) or element)}"
-    if codec.form in ("time", "date", "clock", "duration", "dataclass"):
-        return codec.form
-    return "json" if isinstance(codec, JsonCodec) else {"s": "text", "b": "bool", "y": "bytes"}.get(codec.kind, "number")
-
-
-def converts(old: Codec, new: Codec) -> bool:
-    """False if even the values that fit the new type would read as others. The node sees only how they are stored."""
-    old_inner, new_inner = inside_optional(old), inside_optional(new)
-    if old_inner and new_inner and old_inner.kind != new_inner.kind:
-        return False
-    before, after = _family(old_inner or old), _family(new_inner or new)
-    if after in ("text", "json"):
-        return before not in ("time", "date", "clock", "duration")
-    if before in ("text", "json"):
-        return after not in ("date", "clock", "duration", "bytes")
-    return before == after or (before, after) == ("date", "time")
-
-
 def codec_of(annotation: Any, outer: tuple[object, ...] = ()) -> Codec:
     origin, arguments = typing.get_origin(annotation), typing.get_args(annotation)
     if annotation in outer:
@@ -459,7 +495,7 @@ def codec_of(annotation: Any, outer: tuple[object, ...] = ()) -> Codec:
     if origin is Annotated:
         base, *marks = arguments
         places = next((mark for mark in marks if isinstance(mark, Places)), None) if base is Decimal else None
-        warn_of_marks(annotation, [mark for mark in marks if mark is not places])
+        refuse_marks(annotation, [mark for mark in marks if mark is not places])
         if places:
             return _decimal(places.count)
         return _UNSIGNED if "unsigned" in marks else JsonCodec() if base is Any and "json" in marks else codec_of(base, outer)

@@ -11,6 +11,7 @@ void bind_table(nb::module_& m);
 void bind_trees(nb::module_& m);
 void bind_spaces(nb::module_& m);
 void bind_queries(nb::module_& m);
+void bind_classes(nb::module_& m);
 void bind_rules(nb::module_& m);
 void bind_transactions(nb::module_& m);
 void bind_nodes(nb::module_& m);

@@ -228,7 +228,7 @@ nb::object codec::read_optional(bytes_view bytes, reading how) const {
     auto const& inner = *parts_[0].of;
     auto const choice = in.u();
     if (choice == 1 && char(in.u8()) == inner.kind_) return inner.read(checked_cut(in, inner.kind_), how);
-    if (choice) self_.attr("warn_of_other_type")("");
+    if (choice) self_.attr("refuse_other_type")("");
     return nb::none();
 }
 
@@ -240,7 +240,7 @@ nb::object codec::read_tuple(bytes_view bytes) const {
         for (decoder in(bytes.substr(head.size())); in.left();)
             found.append(inner.read(checked_cut(in, inner.kind_), reading::inside));
     else if (bytes.size() > head.size())
-        self_.attr("warn_of_other_type")("");
+        self_.attr("refuse_other_type")("");
     return nb::tuple(found);
 }
 
@@ -253,14 +253,14 @@ nb::object codec::read_dataclass(bytes_view bytes) const {
         auto const value = checked_cut(in, kind.empty() ? 'y' : kind[0]);
         auto const member = std::ranges::find(parts_, name, &part::name);
         if (member == parts_.end()) continue;
-        bool const fits = kind == bytes_view(&member->of->kind_, 1);
-        if (!fits) self_.attr("warn_of_other_type")(member->name);
-        found[member->name.c_str()] =
-            fits ? member->of->read(value, reading::inside) : member->of->blank(reading::inside);
+        if (kind != bytes_view(&member->of->kind_, 1)) self_.attr("refuse_other_type")(member->name);
+        found[member->name.c_str()] = member->of->read(value, reading::inside);
     }
-    for (auto const& member : parts_)
-        if (member.is_needed && !found.contains(member.name.c_str()))
-            found[member.name.c_str()] = member.of->blank(reading::inside);
+    for (auto const& member : parts_) {
+        if (found.contains(member.name.c_str())) continue;
+        if (bytes != register_ops::zero_of('v')) self_.attr("require_default")(member.name);
+        if (member.is_needed) found[member.name.c_str()] = member.of->blank(reading::inside);
+    }
     return self_.attr("of")(**found);
 }
 

@@ -34,7 +34,7 @@ public:
     nb::object read(bytes_view bytes, reading how) const;
     /// The same for what from_value() has made of the bytes.
     nb::object read_native(nb::handle native, reading how) const;
-    /// What a value reads as that was never written, or that another program has written with another kind.
+    /// What a value reads as that was never written.
     nb::object blank(reading how) const;
     /// True if each dataclass in these bytes has the members that this program would write.
     bool describes(bytes_view bytes) const;

@@ -44,7 +44,12 @@ template <bool Adds, class R> auto with_values(R (*call)(dynamic_field const&, v
     };
 }
 
+void check_elements(dynamic_field const& set, value_span all) {
+    if (set.place_for_peers().peers) service::check_for_peers(set, {{all.begin(), all.end()}, {}});
+}
+
 void insert_values(dynamic_field const& set, value_span all) {
+    check_elements(set, all);
     for (auto const& v : all) set.insert(v);
 }
 
@@ -66,6 +71,7 @@ void keep_values(dynamic_field const& set, value_span all) {
 }
 
 void toggle_values(dynamic_field const& set, value_span all) {
+    check_elements(set, all);
     for (auto const& v : all) set.contains(v) ? set.remove(v) : set.insert(v);
 }
 
@@ -127,6 +133,8 @@ void put_elements(any_field const& map, nb::list const& pairs) {
         all.emplace_back(storable_value(map.get().form().value_kind, nb::object(pair[0])),
                          to_state(element_form(map), nb::object(pair[1])));
     map.change([&](dynamic_field const& d) {
+        if (d.place_for_peers().peers)
+            for (auto const& [key, state] : all) service::check_for_peers(d, {{key}, {state}});
         for (auto const& [key, state] : all) service::write_content(d.at(key), state);
     });
 }
@@ -136,6 +144,7 @@ nb::object put_missing_element(any_field const& map, nb::handle key, nb::handle 
     auto const k = value_for(map, key);
     auto const wanted = to_state(element_form(map), state);
     auto const now = map.change([&](dynamic_field const& d) {
+        if (!d.contains(k) && d.place_for_peers().peers) service::check_for_peers(d, {{k}, {wanted}});
         if (!d.contains(k)) service::write_content(d.at(k), wanted);
         return read_state(map, d.at(k));
     });
@@ -274,12 +283,14 @@ void assign_element(any_field const& list, std::int64_t index, nb::handle value,
     list.change([&](dynamic_field const& d) {
         auto const at = position_in(d, index, "list assignment index out of range");
         bool const is_in_list = std::ranges::all_of(ring, [&](std::size_t one) { return one < d.size() && one != at; });
-        if (ring.empty() || !is_in_list || d.value_at(ring.back()) != d.value_at(at)) return d.set_at(at, assigned);
-        std::vector<dynamic_value> wanted;
-        for (auto const one : ring) wanted.push_back(d.value_at(one));
-        for (std::size_t k = 0; k < ring.size(); ++k) d.set_at(ring[k], k ? wanted[k - 1] : assigned);
+        auto const is_copy = [&] { // structs may differ in the members that this program lacks
+            return assigned.kind() == 'v' || d.value_at(ring.back()) == d.value_at(at);
+        };
+        if (ring.empty() || !is_in_list || !is_copy()) return d.set_at(at, assigned);
+        for (auto k = ring.size(); k--;) d.set_at(ring[k], k ? d.value_at(ring[k - 1]) : assigned);
         ring.push_back(at);
-        wanted.push_back(assigned);
+        std::vector<dynamic_value> wanted;
+        for (std::size_t k = 1; k <= ring.size(); ++k) wanted.push_back(d.value_at(ring[k % ring.size()]));
         assign_places(d, ring, wanted);
     });
 }

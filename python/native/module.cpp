@@ -86,6 +86,7 @@ NB_MODULE(_native, m) {
     bind_trees(m);
     bind_spaces(m);
     bind_rules(m);
+    bind_classes(m);
     bind_nodes(m);
     bind_transactions(m);
     bind_siblings(m);

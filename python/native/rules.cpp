@@ -1,17 +1,13 @@
-// Rules: create, update, get and snapshots, in a space or at the holder of a shard. Also the check of types.
+// Rules: create, update, get and snapshots, in a space or at the holder of a shard.
 #include "bindings.hpp"
 #include "members.hpp"
 #include <boost/asio/co_spawn.hpp>
-#include <boost/json/object.hpp>
-#include <dunlin/crdt/json/json_text.hpp>
-#include <dunlin/crdt/json/parse_json.hpp>
-#include <dunlin/crdt/type/description.hpp>
 #include <dunlin/dunlin.hpp>
 #include <dunlin/lib/node/node_body.hpp>
+#include <dunlin/lib/service/calls/backfill.hpp>
 #include <dunlin/lib/service/calls/checked_update.hpp>
 #include <dunlin/lib/service/in_shards/shards_place.hpp>
 #include <dunlin/lib/service/in_space/space_place.hpp>
-#include <dunlin/lib/space/core/object/snapshots.hpp>
 
 namespace dunlin::python {
 
@@ -103,8 +99,6 @@ write_request request_of(std::string const& how, std::string key, service::draft
     r.declared = &static_cast<struct_ops const&>(type);
     r.has_new_key = how == "create_new";
     if (how == "create_missing") service::share_life(r);
-    if (auto const* const m = how == "fill" ? r.as<service::draft>()->fields.at(0).first : nullptr)
-        r.condition.unwritten = field_id(m->stored_name, m->form->ops->kind());
     return r;
 }
 
@@ -156,24 +150,6 @@ template <class T> nb::object write_one(held<T> const& of, std::string const& ho
                    : service::write(in, std::move(r));
     };
     return writing(of, make, [of, type](write_result done) { return as_written(of, type, std::move(done)); });
-}
-
-/// Declares the types that need work or hide secrets without a call, in each space that has had objects of them.
-/// The other spaces only learn which fields are secret, because objects may arrive before the next call.
-void declare_stored(held<node> const& of, std::vector<dynamic_type> const& types) {
-    of.read([&](node const& running) {
-        auto& spaces = running.body()->spaces;
-        for (auto const& [name, space] : spaces.all()) {
-            if (name.starts_with("dunlin") || spaces.is_shard(name) || space->context().ended()) continue;
-            auto& kinds = space->types().registry.kinds();
-            for (struct_ops const& type : types) {
-                if (!kinds.knows(type.name()))
-                    kinds.expect_secrets(type);
-                else
-                    space->declare_if_it_has_work(type);
-            }
-        }
-    });
 }
 
 nb::object exception_for(std::exception_ptr const& failure) {
@@ -251,7 +227,38 @@ template <class T> nb::object write_selected(held<T> const& of, std::string cons
     return writing(of, make, [](std::optional<std::size_t> count) { return later(count); });
 }
 
+using shared_backfill = std::shared_ptr<service::backfill_run>;
+
+awaitable<std::vector<service::backfill_run::lacking>> next_of(shared_backfill run, std::vector<std::string> values) {
+    auto next = run->next(std::move(values));
+    co_return co_await std::move(next);
+}
+
+/// Each row has the value for an object of the last result. Python gets pairs of an object and its `is_first`.
+template <class T> nb::object backfill_step(held<T> const& of, dynamic_type type, held<shared_backfill> const& run,
+                                            std::vector<service::draft const*> const& rows) {
+    std::vector<std::string> values;
+    for (auto const* const row : rows)
+        values.push_back(not_empty(row, "row")->fields.at(0).second.values.at(0).bytes());
+    auto const convert = [of, type](std::vector<service::backfill_run::lacking> all) -> for_python {
+        std::vector<std::pair<for_python, bool>> objects;
+        for (auto& one : all) objects.emplace_back(as_object(of, type)(std::move(one.object)), one.is_first);
+        return [objects] {
+            nb::list pairs;
+            for (auto const& [object, is_first] : objects) pairs.append(nb::make_tuple(object(), is_first));
+            return pairs;
+        };
+    };
+    return writing(
+        of, [&](query_scope const&) { return next_of(run.get(), std::move(values)); }, convert);
+}
+
 template <class T> void bind_writes(nb::module_& m) {
+    m.def("backfill", [](held<T> const& of, dynamic_type type, std::string const& field) {
+        return of.read(
+            [&](T const& all) { return of.with(std::make_shared<service::backfill_run>(scope_in(all), type, field)); });
+    });
+    m.def("backfill_step", backfill_step<T>);
     m.def("write_selected", write_selected<T>);
     m.def("write", write_one<T>, nb::arg(), nb::arg(), nb::arg(), nb::arg(), nb::arg().none(), nb::arg().none());
     m.def("write_many", write_many<T>, nb::arg(), nb::arg(), nb::arg(), nb::arg().none());
@@ -262,57 +269,12 @@ void bind_methods(nb::module_& m) {
     m.def("offer_method", offer_method);
 }
 
-type_list types_in(std::vector<dynamic_type> const& all) {
-    type_list found;
-    for (auto const& one : all) found.push_back(&static_cast<struct_ops const&>(one));
-    return found;
-}
-
-/// None if the JSON is no such value. The node says why, when it gets the change.
-nb::object value_of_json(std::string const& type, std::string const& text) {
-    auto const as = read_description(type)->value;
-    std::string problem;
-    auto const bytes = value_from_json(as.kind, as.normalized(read_json(text, problem)), {as.sample()}, problem);
-    return bytes ? from_value(as.kind, *bytes) : nb::none();
-}
-
-/// Returns the object, and what is wrong with it (lib/type_check.hpp).
-auto read_stored_object(dynamic_type type, std::string const& key, nb::bytes const& snapshot) {
-    auto* const made = read_snapshot(type, key, string_of(snapshot), 0);
-    if (!made) throw nb::value_error("the program `dunlin` has another release than this package");
-    pinned const object(nullptr, made);
-    std::vector<std::tuple<std::string, std::string, std::string>> all;
-    for (auto const& one : stored_problems(type, key, made->value())) all.emplace_back(one.field, one.is, one.text);
-    return std::tuple(any_field(engine::current(), nullptr, dynamic_field(object, type.form())), all);
-}
-
-void bind_checks(nb::module_& m) {
-    m.def("value_of_json", value_of_json);
-    m.def("read_stored_object", read_stored_object);
-    m.def("stored_sharded_fields", [](sharded_handle const& s) {
-        return s.read([](sharded const& all) { return stored_fields_in(all.address()); });
-    });
-    m.def("stored_fields", [](space_handle const& s) {
-        return s.read([](dynamic_objects const& all) {
-            boost::json::object out;
-            all.space().body()->types().schema.to_json(out);
-            return json_text(out);
-        });
-    });
-    m.def("declare_stored", declare_stored);
-    m.def("fields_json", [](std::vector<dynamic_type> const& types, std::string const& stored) {
-        return fields_json(types_in(types), stored);
-    });
-    m.def("hidden_fields", [](std::string const& stored, std::vector<dynamic_type> const& types) {
-        std::vector<std::tuple<std::string, std::string, std::string, std::string>> all;
-        for (auto const& one : hidden_fields(stored, types_in(types)))
-            all.emplace_back(one.type, one.field, one.kind, one.successor);
-        return all;
-    });
-}
 } // namespace
 
 void bind_rules(nb::module_& m) {
+    bind_class<held<shared_backfill>>(m, "Backfill").def("end", [](held<shared_backfill> const& run) {
+        return run.read([](shared_backfill const& own) { return own->give_up(), own->count(); });
+    });
     bind_reads<dynamic_objects>(m);
     bind_reads<sharded>(m);
     bind_reads<query_scope>(m);
@@ -322,7 +284,6 @@ void bind_rules(nb::module_& m) {
     m.def("load_at_once", load_at_once);
     m.def("update_at_once", update_at_once);
     bind_methods(m);
-    bind_checks(m);
     m.def("refuse_checked_update", [](service::draft const& values, held<dynamic_query> const& query) {
         auto model = request_of("update", {}, values, {});
         service::refuse_checked_update(query.get().builder(), model);

@@ -144,11 +144,6 @@ void bind_objects(nb::module_& m) {
              [](any_space const& s) {
                  return s.read([](auto& all) { return all.space().body()->gossip().lacks_first_state(); });
              })
-        .def("count_stored", // it does not declare the type
-             [](any_space const& s, std::string const& type) {
-                 return operation(s,
-                                  [&](auto& all, auto done) { key_query(all.space(), type).count(std::move(done)); });
-             })
         .def("sync",
              [](any_space const& s) {
                  return operation(s, [](auto& all, auto done) {

@@ -20,6 +20,7 @@ template <class From> void see(From& s) {
 TEST(golden, has_lists) {
     golden::file file("lists.txt");
     lone::space a(1), b(2), fresh(3), stranger(4); // `stranger` knows the types only from the schema
+    for (auto s : {&a, &b, &fresh, &stranger}) s->body->types().schema.omit_descriptions();
     for (auto s : {&a, &b, &fresh}) (void)s->of<lists::tour>();
     golden::record all(file, {"tour"}, a, b, fresh, stranger);
     all.said(lists::history(a, b));

@@ -29,7 +29,7 @@ struct schema_of_a_node {
     std::uint32_t self = table.intern(id);
     std::uint64_t entries = 0;
     std::vector<std::string> alarms;
-    space_schema schema{types, table, [this](auto& found) { alarms.push_back(found.text); }};
+    space_schema schema{types, table, [this](auto& found) { alarms.push_back(found); }};
     std::shared_ptr<object> lines{object::make(owner, types.of(struct_of<schema_object>()), space_schema::key),
                                   object::destroy};
 
@@ -44,7 +44,7 @@ struct schema_of_a_node {
         return lines->fields().flush(lines->value(), f) ? delta.take() : std::string();
     }
     template <class T> std::string describe() {
-        schema.describe(types.of(struct_of<T>()), id.node);
+        schema.describe(types.of(struct_of<T>()));
         return seal();
     }
 };

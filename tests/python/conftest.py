@@ -84,6 +84,7 @@ def _forgetting_local_classes():
     for cls in set(known) - before:
         if getattr(sys.modules.get(cls.__module__), cls.__name__, None) is not cls:
             known.discard(cls)
+            del cls._dunlin_listing
 
 
 @pytest.fixture(autouse=True)

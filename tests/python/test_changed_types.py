@@ -1,37 +1,38 @@
-"""A changed type gives the right value in reads and queries, or check_classes fails."""
+"""A changed type gives the right value in reads and queries, or is refused."""
 
 from datetime import UTC, date, datetime, timedelta
 from decimal import Decimal
 from pathlib import Path
-from unittest.mock import Mock
 from uuid import UUID
 
 import dunlin
 import pytest
 
 DAY, MIDNIGHT, ID = date(2020, 1, 2), datetime(2020, 1, 2, tzinfo=UTC), UUID(int=7)
-CHANGES = [  # the old type and value, the new type and value
+RIGHT = [  # the old type and value, the new type and value
     (int, 5, str, "5"),
     (int, 5, Decimal | None, 5),
     (int, 5, dunlin.Counter, 5),
-    (int, 1, bool, True),
-    (int, 1577923200, datetime, MIDNIGHT),
-    (int, 60, timedelta, timedelta(minutes=1)),
     (int | None, 5, str, "5"),
-    (int | None, 5, str | None, "5"),
     (float, 2.5, Decimal, Decimal("2.5")),
-    (float | None, 2.5, Decimal | None, Decimal("2.5")),
-    (bool, True, int, 1),
-    (bool, True, dunlin.Counter, 1),
     (str, "5", int, 5),
-    (str, "a", bytes, b"a"),
     (str, str(ID), UUID, ID),
-    (str, "2020-01-02", date, DAY),
     (str, "2020-01-02T00:00:00Z", datetime, MIDNIGHT),
     (date, DAY, datetime, MIDNIGHT),
-    (date, DAY, str, "2020-01-02"),
-    (datetime, MIDNIGHT.replace(hour=5), date, DAY),
-    (tuple[int, ...], (1,), tuple[str, ...], ("1",)),
+]
+MISREAD = [
+    (int, bool),
+    (int, datetime),
+    (int, timedelta),
+    (int | None, str | None),
+    (float | None, Decimal | None),
+    (bool, int),
+    (bool, dunlin.Counter),
+    (str, bytes),
+    (str, date),
+    (date, str),
+    (datetime, date),
+    (tuple[int, ...], tuple[str, ...]),
 ]
 
 
@@ -39,20 +40,21 @@ def with_field(hint, **how):
     return type("Changing", (dunlin.Object,), {"__annotations__": {"f": hint}, "f": dunlin.field(**how)})
 
 
-@pytest.mark.filterwarnings("ignore:.*was stored with another type")
-@pytest.mark.parametrize(("old", "stored", "new", "meant"), CHANGES)
-def test_the_check_fails_exactly_if_a_value_would_be_wrong(old, stored, new, meant):
+@pytest.mark.parametrize(("old", "stored", "new", "meant"), RIGHT)
+def test_a_usual_conversion_is_right_in_reads_and_queries(old, stored, new, meant):
     before, after = with_field(old), with_field(new, was=old)
     with dunlin.Node(data="state") as node:
         node.create(before, "k", f=stored)
     with dunlin.Node(data="state") as node:
-        is_right = node.get(after, "k").f == meant and node.all(after).scan().where(f=meant).count() == 1
+        assert (node.get(after, "k").f, node.all(after).scan().where(f=meant).count()) == (meant, 1)
     dunlin.check_classes("fields.json", before)
-    if is_right:
-        dunlin.check_classes("fields.json", after)
-    else:
-        with pytest.raises(dunlin.BadType, match="'Changing.f' reads wrong values"):
-            dunlin.check_classes("fields.json", after)
+    dunlin.check_classes("fields.json", after)
+
+
+@pytest.mark.parametrize(("old", "new"), MISREAD)
+def test_a_conversion_that_would_misread_is_refused(old, new):
+    with pytest.raises(dunlin.BadType, match="it would misread the values of its earlier type"):
+        with_field(new, was=old)
 
 
 @pytest.mark.parametrize(
@@ -71,7 +73,7 @@ def test_the_check_fails_exactly_if_a_value_would_be_wrong(old, stored, new, mea
 )
 def test_the_check_tells_types_apart_that_are_stored_alike(old, new):
     dunlin.check_classes("fields.json", with_field(old))
-    with pytest.raises(dunlin.BadType, match="'Changing.f' reads wrong values.*another name"):
+    with pytest.raises(dunlin.BadType, match="Changing.f held the type .*another name"):
         dunlin.check_classes("fields.json", with_field(new))
     dunlin.check_classes("fields.json", with_field(new), accept=True)
     dunlin.check_classes("fields.json", with_field(new))
@@ -81,23 +83,15 @@ def test_the_check_tells_types_apart_that_are_stored_alike(old, new):
 
 def test_a_field_that_becomes_optional_must_keep_its_unit():
     dunlin.check_classes("fields.json", with_field(int))
-    with pytest.raises(dunlin.BadType, match="held the type 'number'"):
+    with pytest.raises(dunlin.BadType, match="was stored as int, which would be misread"):
         dunlin.check_classes("fields.json", with_field(timedelta | None))
     dunlin.check_classes("fields.json", with_field(int | None))
-
-
-def test_an_earlier_file_of_fields_may_be_read_only(monkeypatch):
-    Path("fields.json").write_text('{"Changing": {"f": {"Ri": ""}}}')
-    monkeypatch.setattr(Path, "write_text", Mock(side_effect=PermissionError))  # root ignores the mode of a file
-    dunlin.check_classes("fields.json", with_field(int))
-    with pytest.raises(PermissionError):
-        dunlin.check_classes("fields.json", with_field(str, was=int))
 
 
 def test_a_file_of_fields_without_units_gets_them():
     Path("fields.json").write_text('{"Changing": {"f": {"Ri": ""}}}')
     dunlin.check_classes("fields.json", with_field(timedelta))
-    with pytest.raises(dunlin.BadType, match="held the type 'duration'"):
+    with pytest.raises(dunlin.BadType, match="held the type duration"):
         dunlin.check_classes("fields.json", with_field(int))
 
 
@@ -105,7 +99,9 @@ def test_a_file_of_fields_without_units_gets_them():
 def test_the_check_does_not_advise_a_conversion_that_would_have_no_effect(old, new):
     dunlin.check_classes("fields.json", with_field(old))
     with pytest.raises(dunlin.BadType, match="give the new field another name"):
-        dunlin.check_classes("fields.json", with_field(new, was=old))
+        dunlin.check_classes("fields.json", with_field(new))
+    with pytest.raises(dunlin.BadType, match="give this field a new name"):
+        with_field(new, was=old)
 
 
 def test_queries_see_a_text_that_was_a_string():

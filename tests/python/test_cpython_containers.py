@@ -37,7 +37,7 @@ class Numbered(Codec):
 class Unwatched(Numbered, Watched):
     def __init__(self):
         Codec.__init__(self, "int", "i")
-        self.objects, self.numbers, self.is_key = [], {}, False
+        self.objects, self.numbers, self.is_key, self.codec = [], {}, False, self
 
     assigned = Numbered.to_native
 

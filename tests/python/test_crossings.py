@@ -79,7 +79,7 @@ class Shop:
         self.node = node = dunlin.Node(listen="127.0.0.1:0", **options)
         shards = node.sharded("users", shards=8, copies=1) if stage != "main" else None
 
-        class User(dunlin.Object, sharded=shards if stage == "shards" else None):
+        class User(dunlin.Object, **({"sharded": shards, "dropped": "main"} if stage == "shards" else {})):
             email: Unique[str] = dunlin.field(required=True, secret=True)
             days: int | None = dunlin.field(default=30, max=99)
             active: Indexed[bool] = True

@@ -145,7 +145,7 @@ def test_a_transaction_sorts_its_own_integer_keys(node):
     assert node.transact(look) == [[3, 20, 100]] * 3
 
 
-def test_only_an_order_by_random_keys_warns(at):
+def test_only_an_order_by_random_keys_is_refused(at):
     orders = (lambda: at.all.order_by("-id").limit(5).page(), lambda: list(at.all.order_by("pk")), lambda: list(at.all.order_by("id").objects()), at.all.last)
     at.node.create(at.Ferry, 2024)
     for read in orders:
@@ -153,9 +153,8 @@ def test_only_an_order_by_random_keys_warns(at):
     at.node.create(at.Ferry)
     at.all.page(), list(at.all), at.all.order_by("deck", "id").page(), at.all.where(deck=0).first()
     for read in orders:
-        with pytest.warns(UserWarning, match=r"`id: dunlin.Key\[int\] = dunlin.field\(sequence=True\)`") as said:
+        with pytest.raises(dunlin.BadCall, match=r"`id: dunlin.Key\[int\] = dunlin.field\(sequence=True\)`"):
             read()
-        assert {one.filename for one in said} == {__file__}
 
 
 def test_a_slice_is_a_page(at):

@@ -75,8 +75,10 @@ def row_class(hint, *default, name="Row"):
     return type(name, (dunlin.Object,), {"__annotations__": {"note": str, "value": hint}, **members})
 
 
-@pytest.mark.filterwarnings("ignore:.*give it a default")
-@pytest.mark.parametrize("hint", [Role, dunlin.Maximum[Role], *(hint for hint, _ in RISING)])
+CHOICES = [Role, dunlin.Maximum[Role], Size, Planet, Literal[3, 20]]
+
+
+@pytest.mark.parametrize("hint", [hint for hint, _ in RISING if hint not in CHOICES])
 def test_a_query_finds_an_unwritten_field_under_what_it_reads_as(node, hint):
     cls = row_class(Indexed[hint])
     row = node.open(cls, "one")
@@ -111,11 +113,10 @@ def test_defaults_are_inherited_and_hold_in_elements(node):
     assert lines.pop("nails") == {"count": 0, "unit": "kg"}
 
 
-@pytest.mark.parametrize("hint", [Role, Size, Literal["a", "b"], pydantic.create_model("M", __config__={"frozen": True}, a=int)])
-def test_a_choice_without_a_default_gives_a_warning(hint):
-    with pytest.warns(UserWarning, match="'Row.value' reads as .* give it a default") as warnings:
-        row_class(hint)
-    assert [one.filename for one in warnings] == [__file__]
+@pytest.mark.parametrize("hint", [*CHOICES, pydantic.create_model("M", __config__={"frozen": True}, a=int)])
+def test_a_choice_without_a_default_is_required(node, hint):
+    with pytest.raises(dunlin.BadValue, match="Row.value"):
+        node.create(row_class(hint), note="only this")
 
 
 @pytest.mark.parametrize(

@@ -85,7 +85,7 @@ def test_an_export_comes_back_after_the_type_of_a_field_has_changed(form):
     class Before(dunlin.Object, name="Parcel"):
         stock: int
 
-    class After(dunlin.Object, name="Parcel"):
+    class After(dunlin.Object, name="Parcel", dropped="stock"):
         stock: dunlin.Counter
 
     with dunlin.Node(data="state") as node:

@@ -129,7 +129,7 @@ while node.load(Reply, ["b"]):
     time.sleep(0.01)
 print(node.get(Thread, "a").cents, node.all(Reply).keys())
 """
-    assert run_script(MOVING.format("shards", PROGRAMS / "dunlin") + erasing) == "3 ['a']"
+    assert run_script(MOVING.format("shards, dropped='main'", PROGRAMS / "dunlin") + erasing) == "3 ['a']"
 
 
 def threads_that_move(node):

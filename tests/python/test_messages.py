@@ -30,8 +30,8 @@ NOT_FOR_PYTHON = (
     "lib/transact/part.cpp",  # _attempt.py has its own
     "lib/decide/duty.cpp",  # these two name exceptions that Python cannot raise
     "lib/shards/call_outcome.cpp",
-    "lib/space/core/schema/shapes.cpp",  # _changes.py words these two anew
-    "lib/type_check.cpp",
+    "lib/space/core/schema/shapes.cpp",  # these two choose the words by the language of the type
+    "lib/space/core/schema/schema_check.cpp",
     "crdt/type/struct.cpp",  # about the members of a struct in C++
 )
 

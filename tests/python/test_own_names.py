@@ -64,7 +64,7 @@ def test_dunlin_gets_its_class_keywords_and_a_mixin_the_others(bases):
     assert Poster._dunlin_validates
 
 
-@pytest.mark.parametrize("keyword", ["erase_wins", "sharded", "transactional", "validate"])
+@pytest.mark.parametrize("keyword", ["erase_wins", "sharded", "transactional"])
 def test_a_mixin_cannot_swallow_a_guarantee(node, keyword):
     value = node.sharded("flyers", shards=1) if keyword == "sharded" else True
     with pytest.raises(dunlin.BadType, match=f"a base class of 'Flyer' takes {keyword}="):

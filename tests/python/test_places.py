@@ -500,7 +500,8 @@ MAY_ASK = {
     "lib/service/rules/references.cpp": (5, "so may a cascade"),
     "lib/service/rules/cleanup.cpp": (1, "the same"),
     "lib/service/rules/audit.cpp": (1, "only holders have a schema"),
-    "python/dunlin/_changes.py": (4, "it warns if a class has changed its place"),
+    "python/dunlin/_changes.py": (2, "it refuses a class that has changed its place"),
+    "lib/service/calls/backfill.cpp": (4, "the line that ends a change goes to the schema of each place"),
     "python/dunlin/_inspector.py": (1, "it keeps sharded classes out of main"),
 }
 

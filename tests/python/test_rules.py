@@ -4,7 +4,6 @@ import asyncio
 import gc
 import inspect
 import json
-import logging
 import subprocess
 import uuid
 from datetime import UTC, date, datetime, timedelta
@@ -288,7 +287,7 @@ def event_and_ticket(**options):
     return Event, Ticket
 
 
-def test_children_follow_their_parent_into_shards(caplog):
+def test_children_follow_their_parent_into_shards():
     run_script(
         "from dunlin import Ref, field\n"
         + inspect.getsource(event_and_ticket)
@@ -297,13 +296,13 @@ def test_children_follow_their_parent_into_shards(caplog):
         + "with dunlin.Node(data='state') as node: node.create(ticket, 't', event=node.create(event, 'e'))"
     )
     node = dunlin.Node(data="state")
-    event, ticket = event_and_ticket(erase_wins=True, name="Gala", sharded=node.sharded("events", shards=2))
+    shards = node.sharded("events", shards=2)
+    event, ticket = event_and_ticket(erase_wins=True, name="Gala", sharded=shards)
     with pytest.raises(dunlin.BadType, match="--from main --to events"):
         dunlin.check_classes("fields.json", event)
-    dunlin.check_classes("fields.json", event, accept=True)
+    event, ticket = event_and_ticket(erase_wins=True, name="Gala", sharded=shards, dropped="main")
     dunlin.check_classes("fields.json", event)
     with node:
-        assert "dunlin copy ADDRESS Gala" in caplog.text
         assert tool("copy", "Gala", "--to", "events").returncode == 0
         assert tool("erase", "Gala", "e").returncode == 0
         eventually(lambda: not tool("ls", "dunlin.cleanup").stdout)
@@ -370,14 +369,16 @@ def test_old_and_new_classes_run_together(pair, caplog):
     assert (after.price, after.sold, after.notes) == (1300, 6, "blue sky")
     before.name, before.price, before.sold, before.notes = "jug", "2", 7, "red"
     level(a, b)
-    assert (after.name, after.price, after.sold, after.notes) == ("jug", 200, 8, "red")
+    assert (after.name, after.price, after.sold, after.notes) == ("jug", 200, 7, "red")
     assert b.all(new).where(name="jug").count() == 1
     stored = json.loads(ask_inspector(b, "GET", "/v1/main/Item/m")[1])
     assert (stored["price"], stored["price:Rs"]) == (None, "2")
     after.name = None
     del after.sold
     level(a, b)
-    assert (after.name, after.sold, before.name, before.sold) == (None, 0, "", 0)
+    assert (after.name, after.sold) == (None, 0)
+    with pytest.raises(dunlin.BadType, match="has a value of another type"):
+        before.name  # noqa: B018
 
 
 @pytest.mark.parametrize("file", ["items.jsonl", "items.csv"])
@@ -416,7 +417,7 @@ def test_an_export_has_what_the_program_reads(file):
         assert dunlin.plain(copy.get(new, "cold")) == shown["cold"]
 
 
-def test_a_change_that_hides_values_is_reported_at_the_start_and_by_the_check(caplog):
+def test_a_change_that_hides_values_is_refused_at_the_start_and_by_the_check():
     def stored():
         class Mug(dunlin.Object):
             size: int
@@ -434,8 +435,9 @@ def test_a_change_that_hides_values_is_reported_at_the_start_and_by_the_check(ca
         title: str
 
     advice = ['dunlin.field(stored_as="headline")', "dunlin.field(was=int)"]
-    with caplog.at_level(logging.WARNING), dunlin.Node(data="state"):
-        assert all(line in caplog.text for line in advice)
+    with pytest.raises(dunlin.BadType) as failed:
+        dunlin.Node(data="state").start()
+    assert all(line in str(failed.value) for line in advice)
     with pytest.raises(dunlin.BadType) as failed:
         dunlin.check_classes("fields.json", Mug)
     assert all(line in str(failed.value) for line in advice)
@@ -447,7 +449,7 @@ def test_a_change_that_hides_values_is_reported_at_the_start_and_by_the_check(ca
     class Mended(Cup, name="Mug"):
         pass
 
-    with pytest.raises(dunlin.BadType, match="'Mug' is gone"):
+    with pytest.raises(dunlin.BadType, match="resembles the stored type Mug"):
         dunlin.check_classes("fields.json", Cup)
     dunlin.check_classes("fields.json", Mended)
     with pytest.raises(dunlin.BadType, match="was=int"):
@@ -542,13 +544,13 @@ def test_objects_stand_for_references_inside_collections(node):
         node.create(Ballad, fans=[ballad])
 
 
-def test_a_field_that_a_subclass_declares_anew_warns_of_its_lost_rules(node):
+def test_a_field_that_a_subclass_declares_anew_keeps_its_rules(node):
     class Ticket(dunlin.Object):
         seats: int = field(max=5)
 
-    with pytest.warns(UserWarning, match=r"'GroupTicket\.seats' is declared anew, so it loses the rules"):
+    class GroupTicket(Ticket):
+        seats = 2
 
-        class GroupTicket(Ticket):
-            seats = 2
-
-    assert node.create(GroupTicket, seats=9).seats == 9
+    assert node.create(GroupTicket).seats == 2
+    with pytest.raises(dunlin.BadValue, match="at most 5"):
+        node.create(GroupTicket, seats=9)

@@ -139,16 +139,14 @@ def test_a_validator_of_the_program(pair):
     assert found.value.objects == {"Sailor.berth": ["1"]}
 
 
-def test_limits_of_annotations_hold_only_if_the_class_asks(node):
-    class Strict(dunlin.Object, validate=True):
+def test_limits_of_annotations_hold_unless_the_class_declines(node):
+    class Strict(dunlin.Object):
         count: Annotated[int, pydantic.Field(gt=0, le=9)]
         name: dunlin.Indexed[Annotated[str, pydantic.Field(max_length=2)] | None]
         share: float = field(min=0, max=1)
 
-    with pytest.warns(Warning, match="validate=True"):
-
-        class Lax(dunlin.Object):
-            count: Annotated[int, pydantic.Field(gt=0)]
+    class Lax(dunlin.Object, validate=False):
+        count: Annotated[int, pydantic.Field(gt=0)]
 
     assert node.create(Lax, count=-1).count == -1
     one = node.create(Strict, count=9, name="äö", share=-0.0)
@@ -234,8 +232,8 @@ def test_a_change_is_checked_against_the_data_and_filled_in(is_sharded):
             dunlin.check_classes(data, After)
         counts = {name: len(keys) for name, keys in found.value.objects.items()}
         assert counts == {"After.weight": 5, "After.kind": 1, "After.note": 1, "After.code": 300}
-    with pytest.warns(Warning, match=r"backfill\(After, 'code'\)"):
-        dunlin.check_classes("fields.json", After, accept=True)
+    After = type("After", (After,), {}, dropped="note", **place(node))
+    dunlin.check_classes("fields.json", After)
     with node:
         node.update(node.get(After, "99"), code=TOKEN)
         with pytest.raises(KeyboardInterrupt):
@@ -323,7 +321,7 @@ def test_a_check_does_not_pass_for_missing_or_hidden_data():
     class Moved(dunlin.Object, name="Buoy", sharded=dunlin.Node().sharded("s")):
         name: str
 
-    with pytest.raises(dunlin.BadType, match="objects in 'main' are hidden"):
+    with pytest.raises(dunlin.BadType, match="objects in 'main' would be hidden"):
         dunlin.check_classes("d", Moved)
     with pytest.raises(dunlin.Error, match="no folder or backup"):
         dunlin.check_classes("other/", Moved)

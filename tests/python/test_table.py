@@ -183,11 +183,8 @@ def test_an_operation_that_a_type_lacks_is_no_bad_value(node, statement):
 
 @pytest.mark.parametrize("kind", [datetime, datetime | None, timedelta, time])
 def test_a_time_that_was_read_finds_its_object(kind):
-    class Raw(dunlin.Object, name="Moment"):
+    class Raw(dunlin.Object):
         at: int | None if kind == datetime | None else int
-
-    with dunlin.Node(data="state") as node:
-        node.create_many(Raw, [{"key": f"k{k}", "at": 5_000_100 + k // 2} for k in range(6)])
 
     class Moment(dunlin.Object):
         at: dunlin.Indexed[kind]
@@ -196,6 +193,8 @@ def test_a_time_that_was_read_finds_its_object(kind):
         all: List[kind]
 
     with dunlin.Node(data="state") as node:
+        for k in range(6):  # nanoseconds, as a program in C++ writes them
+            node.open(Moment, f"k{k}")._field.member("at").set(Raw._forms["at"].codec.to_native(5_000_100 + k // 2))
         for order in "at", "-at":
             rows = node.all(Moment).order_by(order).rows()
             for place, row in enumerate(rows):

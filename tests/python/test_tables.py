@@ -250,13 +250,13 @@ def test_a_cascade_follows_an_expiry_although_the_program_only_defines_the_class
             visitor.until.after(1)
     """)
     run_script(f"""
-        import time
+        import subprocess, time
         dunlin._changes._DECLARE_EVERY = 0.05
         node = dunlin.Node(data="state")
         node.start()
         tenant = node.space("tenant"){classes}
         def count():
-            return dunlin._waiting.wait(dunlin._changes._count(tenant._of.now(), "Footprint"))
+            return len(subprocess.check_output(["{PROGRAMS}/dunlin", "ls", "state", "Footprint", "--space=tenant"]).splitlines())
         assert count() == 1
         while count():
             time.sleep(0.05)

@@ -10,10 +10,10 @@ import math
 import pickle
 from collections.abc import Sequence
 from dataclasses import dataclass
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 from decimal import Decimal
 from fractions import Fraction
-from typing import Annotated, Any
+from typing import Any
 
 import dunlin
 import pandas as pd
@@ -397,7 +397,6 @@ Colour = enum.IntEnum("Colour", "RED")
         (Long, Long("a", 5), Short, Short("a")),
         (tuple[Short | None, ...], (None, Short("a")), tuple[Long | None, ...], (None, Long("a"))),
         (int, 7, Colour, 7),
-        (int, 1, datetime, datetime.fromtimestamp(0, UTC)),
     ],
 )
 def test_keys_that_another_program_has_written_are_found_and_removed(old, written, new, read):
@@ -407,8 +406,6 @@ def test_keys_that_another_program_has_written_are_found_and_removed(old, writte
         one.a_map[written] += 5
     with dunlin.Node(data="state") as node:
         one = node.open(declared(a_set=Set[new], a_map=Map[new, Counter]), "one")
-        if new is datetime:  # only a listing gives a time that is cut
-            assert list(one.a_set) == list(one.a_map) == [read]
         one.a_set.add(read)
         one.a_map[read] += 1
         assert (len(one.a_set), one.a_set, len(one.a_map), one.a_map) == (1, {read}, 1, {read: 6})
@@ -420,12 +417,12 @@ def test_keys_that_another_program_has_written_are_found_and_removed(old, writte
 @pytest.mark.parametrize(
     ("old", "value", "new"), [(int, 1, str), (int | None, 1, str | None), (tuple[int, ...], (1,), tuple[str, ...])]
 )
-def test_a_member_that_was_stored_with_another_type_gives_a_warning(old, value, new):
+def test_a_member_that_was_stored_with_another_type_is_refused(old, value, new):
     before, after = sku(("size", old)), sku(("size", new))
     with dunlin.Node(data="state") as node:
         node.open(declared(sku=before), "one").sku = before("a", value)
-    with dunlin.Node(data="state") as node, pytest.warns(UserWarning, match="another type"):
-        assert not node.open(declared(sku=after), "one").sku.size
+    with dunlin.Node(data="state") as node, pytest.raises(dunlin.BadType, match="Declared.sku.size held the type int"):
+        node.open(declared(sku=after), "one")
 
 
 def test_two_forms_of_a_value_are_one_element(pair):
@@ -446,20 +443,23 @@ class Loose:
 @pytest.mark.parametrize(
     ("fields", "words"),
     [
-        ({"a": dunlin.Maximum[int] | None}, "Maximum has no effect"),
-        ({"a": dunlin.Indexed[int] | None}, "Indexed has no effect"),
-        ({"a": Set[dunlin.Flag]}, "Flag has no effect"),
-        ({"a": dunlin.Maximum[dunlin.Minimum[int]]}, "Maximum has no effect"),
-        ({"a": Annotated[int, pydantic.Field(gt=0)]}, "ignores"),
-        ({"a": List[int, str]}, "ignores"),
+        ({"a": dunlin.Maximum[int] | None}, "Maximum must enclose"),
+        ({"a": dunlin.Indexed[int] | None}, "Indexed must enclose"),
+        ({"a": Set[dunlin.Flag]}, "Flag must enclose"),
+        ({"a": dunlin.Maximum[dunlin.Minimum[int]]}, "Maximum must enclose"),
+        ({"a": List[int, str]}, "have one type"),
         ({"a": Set[Loose]}, "compares all members"),
-        ({"a": List[declared(b=dunlin.Indexed[int])]}, "not indexed"),
     ],
 )
-def test_a_part_of_a_field_that_has_no_effect_gives_a_warning(fields, words):
-    with pytest.warns(UserWarning, match=words) as warnings:
+def test_a_part_of_a_field_that_has_no_effect_is_refused(fields, words):
+    with pytest.raises(dunlin.BadType, match=words):
         declared(**fields)
-    assert [one.filename for one in warnings] == [__file__]
+
+
+def test_an_index_covers_objects_but_not_elements_of_the_same_class(node):
+    element = declared(b=dunlin.Indexed[int])
+    outer = type("Outer", (dunlin.Object,), {"__annotations__": {"a": List[element]}})
+    assert node.create(outer, a=[{"b": 1}]).a[0].b == node.create(element, b=1).b == node.all(element).where(b=1).count()
 
 
 def test_two_classes_of_elements_cannot_share_a_name():
@@ -493,23 +493,10 @@ def test_a_stored_value_that_its_model_refuses_raises_until_it_is_replaced(store
         assert one.flat.floor == 3
 
 
-def test_a_part_of_a_class_that_has_no_effect_gives_a_warning(node):
-    class Active:
-        is_active: bool = True
-
-    with pytest.warns(UserWarning) as warnings:
-
-        class User(Active, dunlin.Object):
-            visits = Counter()
-
-            def __init__(self):
-                pass
-
-    assert [str(one.message).split("'")[1] for one in warnings] == ["User.visits", "User.__init__", "Active.is_active"]
-    user = node.open(User, "one")
-    user.is_active = True
-    with pytest.warns(UserWarning, match="is_activ'"):
-        user.is_activ = True
+@pytest.mark.parametrize(("name", "member"), [("visits", Counter), ("__init__", lambda: lambda self: None)])
+def test_a_part_of_a_class_that_has_no_effect_is_refused(name, member):
+    with pytest.raises(dunlin.BadType, match=f"User.{name}"):
+        type("User", (dunlin.Object,), {name: member()})
 
 
 def test_a_field_may_be_named_keys(node):

@@ -28,6 +28,15 @@ void expect_same(boost::json::value const& found, boost::json::value const& expe
     EXPECT_EQ(found.as_object().size(), expected.as_object().size());
 }
 
+/// Digests change when the nodes close runs, or add descriptions of fields to the schema.
+boost::json::value without_digests(boost::json::value report) {
+    if (auto* const all = report.if_object()) {
+        for (auto const* const name : {"digest", "main digest", "second digest"}) all->erase(name);
+        for (auto& one : *all) one.value() = without_digests(one.value());
+    }
+    return report;
+}
+
 class files_of_releases : public testing::TestWithParam<std::string> {};
 
 /// The node declares the structs that the file was written with.
@@ -40,18 +49,13 @@ TEST_P(files_of_releases, open_without_loss) {
     for (int start : {1, 2}) { // what the first start wrote is read by the second
         program node({node_of(GetParam())}, set, folder.file("log"));
         node.line();
-        expect_same(node.report(), expected, start);
+        start == 1 ? expect_same(node.report(), expected, start)
+                   : expect_same(without_digests(node.report()), without_digests(expected), start);
         node.quit();
     }
     EXPECT_EQ(text_of(folder.file("log")), ""); // no alarm
 }
 INSTANTIATE_TEST_SUITE_P(all, files_of_releases, testing::ValuesIn(releases()));
-
-/// Digests change when the nodes close runs.
-boost::json::value without_digests(boost::json::value report) {
-    if (auto all = report.if_object()) all->erase("main digest"), all->erase("second digest");
-    return report;
-}
 
 /// Each of the three files has changes that another lacks. The scripts start the clusters of later releases.
 class early_clusters : public testing::TestWithParam<std::string> {};

@@ -1,4 +1,4 @@
-// A field whose type has changed reads as empty. So the alarm comes when the program declares the type.
+// A field whose type has changed would read as empty. So the type is refused, or if that is too late, an alarm says it.
 #include "cluster_fixture.hpp"
 
 namespace changed_kinds {
@@ -43,14 +43,13 @@ struct item {
 DUNLIN_OBJECT_AS("item", item, sold, price, size, codes, by_key, by_element, steps, parts, main)
 } // namespace after
 
-std::multiset<std::string> const changed{"by_element", "by_key", "codes", "main.weight",
-                                         "price",      "size",   "steps", "weight"};
+std::multiset<std::string> const changed{"by_element", "by_key", "codes", "main.weight", "price", "steps"};
 
 /// The fields that the alarms of node i name.
 std::multiset<std::string> fields_in_alarms(cluster& c, std::size_t i) {
     std::multiset<std::string> all;
     for (auto& a : c.alarms(i))
-        if (auto at = a.find("the field "); at != a.npos && a.find("another type than") != a.npos)
+        if (auto at = a.find("the field "); at != a.npos && a.find("declare it in the same way in both") != a.npos)
             all.insert(a.substr(at + 10, a.find(' ', at + 10) - at - 10));
     return all;
 }
@@ -74,21 +73,22 @@ void use_new(cluster& c, std::size_t i, int how) {
     c.advance(1s);
 }
 
-TEST(changed_kinds, raise_one_alarm_each_at_the_first_use_of_the_type) {
+TEST(changed_kinds, are_refused_at_each_use_of_the_type) {
     for (int how = 0; how < uses; ++how) {
         cluster c(1, seed(3301));
         write_old(c);
         c.stop(0);
         c.restart(0);
-        use_new(c, 0, how);
-        EXPECT_EQ(fields_in_alarms(c, 0), changed) << how;
-        use_new(c, 0, 0);
-        c.run(0, [](dunlin::node& n) -> awaitable<void> {
-            dunlin::ref<after::item> x = co_await n.open<after::item>("x");
-            x->price = 10.9;
-        });
-        c.advance(1s);
-        EXPECT_EQ(fields_in_alarms(c, 0), changed) << how;
+        for (int const now : {how, 0}) {
+            std::string said;
+            try {
+                use_new(c, 0, now);
+            } catch (boost::system::system_error const& e) { said = e.what(); }
+            for (auto const& field : changed)
+                EXPECT_NE(said.find("item." + field + " was stored as"), said.npos) << how;
+            EXPECT_NE(said.find("item.size is gone"), said.npos) << how;
+            EXPECT_NE(said.find("part.weight was stored as"), said.npos) << how;
+        }
     }
 }
 

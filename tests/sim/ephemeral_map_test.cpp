@@ -9,6 +9,7 @@ TEST(ephemeral_map, is_shown_everywhere_and_makes_no_entry) {
         l.title = "Hall";
         l.guests["ada"]->name = "Ada";
     });
+    use(c, 1, [](lobby&) {}); // the first use of a type is noted in the roster
     ASSERT_SETTLES(c);
     c.advance(30s);
     auto before = std::tuple(entries(c, 0), entries(c, 1), c.disk(0).counts.writes, c.disk(1).counts.writes);

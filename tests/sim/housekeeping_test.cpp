@@ -103,6 +103,7 @@ TEST(housekeeping, ends_with_the_sweep) {
 
 // No struct has both a bounded counter and a deadline, but two versions of a struct can give an object both.
 struct purse {
+    static constexpr dunlin::dropped_names dropped{"expires"};
     dunlin::bounded_counter coins;
 };
 DUNLIN_OBJECT_AS("purse", purse, coins)

@@ -584,10 +584,11 @@ TEST(changed_from, two_nodes_that_convert_at_once_double_nothing) {
 TEST(changed_from, the_check_names_what_would_be_hidden) {
     auto const before = dunlin::fields_json({&dunlin::struct_of<old_item>()});
     EXPECT_EQ(dunlin::check_types<item>(before), "");
-    auto const back = dunlin::check_types<old_item>(dunlin::fields_json({&dunlin::struct_of<item>()}, before));
-    EXPECT_NE(back.find("item.price was stored as latest<int>, and is latest<string> now"), text::npos) << back;
-    EXPECT_NE(back.find("dunlin::changed_from<int, latest<string>>"), text::npos) << back;
-    EXPECT_EQ(dunlin::check_types<comment>(before), "the type item is gone, so its objects are hidden\n");
+    EXPECT_EQ(dunlin::check_types<old_item>(dunlin::fields_json({&dunlin::struct_of<item>()}, before)), "");
+    auto const other = dunlin::check_types<old_item>(R"({"item": {"price": {"Ri": []}}})");
+    EXPECT_NE(other.find("item.price was stored as latest<int>"), text::npos) << other;
+    EXPECT_NE(other.find("dunlin::changed_from<int, ...>"), text::npos) << other;
+    EXPECT_EQ(dunlin::check_types<comment>(before), "");
 }
 
 struct counted_wait {
@@ -604,7 +605,7 @@ TEST(changed_from, the_check_tells_a_number_from_a_duration) {
     auto const before = dunlin::fields_json({&dunlin::struct_of<counted_wait>()});
     EXPECT_EQ(dunlin::check_types<counted_wait>(before), "");
     auto const said = dunlin::check_types<timed_wait>(before);
-    EXPECT_TRUE(said.starts_with("wait.length held the type 'number', and holds 'duration' now")) << said;
+    EXPECT_TRUE(said.starts_with("wait.length held the type int, and would read it as duration")) << said;
     EXPECT_EQ(dunlin::check_types<timed_wait>(R"({"wait": {"length": {"Ri": "0123456789abcdef"}}})"), "");
 }
 

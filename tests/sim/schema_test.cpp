@@ -8,11 +8,13 @@
 namespace {
 namespace old_build {
 struct slot {
+    static constexpr dunlin::dropped_names dropped{"weight"};
     dunlin::counter uses;
     dunlin::latest<std::string> label;
 };
 DUNLIN_OBJECT_AS("schema.slot", slot, uses, label)
 struct basket {
+    static constexpr dunlin::dropped_names dropped{"bag, note"};
     dunlin::map<std::string, dunlin::counter> bag;
     dunlin::counter score;
     dunlin::set<std::string> tags;
@@ -27,13 +29,15 @@ DUNLIN_OBJECT_AS("schema.ticket", ticket, uses, ends)
 } // namespace old_build
 
 namespace new_build {
-struct slot { // label was removed, weight was added
+struct slot {
+    static constexpr dunlin::dropped_names dropped{"label"};
     dunlin::counter uses;
     dunlin::latest<std::int64_t> weight;
 };
 DUNLIN_OBJECT_AS("schema.slot", slot, uses, weight)
 /// Unlike the old basket, this one has `note` but no `tags`, has `points` for `score`, and another type of `bag`.
 struct basket {
+    static constexpr dunlin::dropped_names dropped{"bag, tags"};
     dunlin::map<std::string, dunlin::latest<long>> bag;
     dunlin::counter points;
     dunlin::latest<std::string> note;
@@ -86,13 +90,6 @@ void edit_new(cluster& c, std::size_t i, int n) {
         b.slots["s"]->weight = n;
     });
 }
-/// All alarms of node i about fields with conflicting kinds.
-std::vector<std::string> told(cluster& c, std::size_t i) {
-    std::vector<std::string> all;
-    for (auto& a : c.alarms(i))
-        if (a.find("another type than") != a.npos) all.push_back(a);
-    return all;
-}
 /// The schema of node i, as tools receive it.
 boost::json::object schema(cluster& c, std::size_t i) {
     auto const answer = c.run(i, [](dunlin::node& n) { return dunlin::schema_of(*n.body()); });
@@ -118,7 +115,7 @@ void expect_all_of_it(cluster& c, std::size_t i, bool knows_old) {
 }
 } // namespace
 
-TEST(kinds, of_one_name_are_kept_apart_and_told_with_both_nodes) {
+TEST(kinds, of_one_name_are_kept_apart) {
     cluster c(3, seed(701));
     edit_old(c, 0, 3);
     ASSERT_SETTLES(c);
@@ -126,17 +123,7 @@ TEST(kinds, of_one_name_are_kept_apart_and_told_with_both_nodes) {
     ASSERT_SETTLES(c);
     expect_all_of_it(c, 0, true);
     expect_all_of_it(c, 1, false);
-    for (std::size_t i : {0, 1, 2}) {
-        ASSERT_EQ(told(c, i).size(), 1u) << "node " << i;
-        auto said = told(c, i)[0];
-        for (auto& part : {std::string("bag"), std::string("schema.basket"), std::string("map<string, counter>"),
-                           std::string("map<string, latest<int>>"), id(c, 0), id(c, 1)})
-            EXPECT_NE(said.find(part), said.npos) << part << " is not in: " << said;
-    }
-    edit_old(c, 0, 0);
-    edit_new(c, 1, 0);
-    ASSERT_SETTLES(c);
-    for (std::size_t i : {0, 1, 2}) EXPECT_EQ(told(c, i).size(), 1u) << "once is enough";
+    for (std::size_t i : {0, 1, 2}) EXPECT_EQ(c.alarms(i), std::vector<std::string>()) << "the change is declared";
 }
 
 // A snapshot omits the fields that the program does not declare, and keeps all other data.
@@ -176,7 +163,8 @@ TEST(kinds, of_a_space_are_told_to_tools) {
     EXPECT_EQ(basket.at("note").at("Rs").as_string(), id(c, 1));
     EXPECT_TRUE(basket.contains("score"));
     EXPECT_FALSE(basket.contains("points")) << "the wire's name stays";
-    EXPECT_EQ(all.at("main").at("schema.slot").as_object().size(), 3u);
+    for (auto const* const field : {"uses", "label", "weight"})
+        EXPECT_TRUE(all.at("main").at("schema.slot").as_object().contains(field)) << field;
     EXPECT_TRUE(all.contains("dunlin"));
 }
 
@@ -216,9 +204,9 @@ TEST(kinds, survive_an_upgrade_in_either_order_with_a_cut_log) {
         }
 }
 
-// An expired object reads as empty inside an atomic. An atomic that only reads it must make no entry, and must not add
-// the new field `note` to the schema.
-TEST(kinds, are_not_said_by_an_atomic_that_only_looks) {
+// An expired object reads as empty inside an atomic. An atomic that only reads it makes no entry for that. But the
+// schema learns of the new field `note`, so that the next version is checked against it.
+TEST(kinds, are_said_once_by_atomics_that_only_look) {
     cluster c(2, seed(704));
     c.run(0, [](dunlin::node& n) -> awaitable<void> {
         dunlin::ref<old_build::ticket> t = co_await n.open<old_build::ticket>("t");
@@ -241,9 +229,9 @@ TEST(kinds, are_not_said_by_an_atomic_that_only_looks) {
     };
     auto notes = [&] { return schema(c, 1).at("main").at("schema.ticket").as_object().contains("note"); };
     use(false);
-    EXPECT_EQ(entries(c, 1), made);
-    EXPECT_FALSE(notes());
-    use(true);
+    use(false);
     EXPECT_EQ(entries(c, 1), made + 1);
     EXPECT_TRUE(notes());
+    use(true);
+    EXPECT_EQ(entries(c, 1), made + 2);
 }

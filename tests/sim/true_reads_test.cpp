@@ -16,6 +16,7 @@ struct item {
 DUNLIN_OBJECT(item, size)
 
 struct later_item {
+    static constexpr dunlin::dropped_names dropped{"size"};
     dunlin::latest<std::string> size;
 };
 DUNLIN_OBJECT_AS("item", later_item, size)

@@ -83,6 +83,7 @@ class DescriptionReader {
         if (this.#take("choices") && this.#take("(")) type.choices = this.#list(")", () => this.#choice())
         while (limitWords.includes(this.#tokens.at(-1))) type.limits[this.#tokens.pop()] = this.#json()
         if (this.#take("target")) type.target = this.#json()
+        if (this.#take("model")) this.#json()
         return type.name === "variant" ? {name: "any", ...type.inside?.[0], isOptional: true} : type
     }
 }

@@ -24,6 +24,7 @@ void erase_from_roster(std::shared_ptr<space_body> const& in, std::string const&
     change_object<guest_entry>(in, key, erase_if_there);
     change_object<disk_entry>(in, key, erase_if_there);
     change_object<leaving_entry>(in, key, erase_if_there);
+    change_object<program_entry>(in, key, erase_if_there);
     change_object<roster_entry>(in, key, erase_if_there, std::move(then));
 }
 } // namespace

@@ -402,7 +402,8 @@ void node_roster::leave() {
     if (node_.has_file() || space.stopped() || space.overloaded()) return;
     auto* const listed = space.find(space.type_of(struct_of<roster_entry>(), true), hex_of(file_.id()));
     if (!listed || !listed->live()) return; // it may be on its way
-    for (auto const type : {struct_of<roster_entry>, struct_of<guest_entry>, struct_of<newcomer_entry>})
+    for (auto const type :
+         {struct_of<roster_entry>, struct_of<guest_entry>, struct_of<newcomer_entry>, struct_of<program_entry>})
         if (auto o = space.find(space.type_of(type(), true), hex_of(file_.id())); o && o->live())
             space.turns().erase(*o);
     space.seal();

@@ -3,6 +3,7 @@
 #include "../../log.hpp"
 #include "../../rules.hpp"
 #include "../../space/core/entries/log_row.hpp"
+#include "../../space/core/object/programs.hpp"
 #include "../../space/features/space_waits.hpp"
 #include "../../space/turns/atomic_now.hpp"
 #include "../context/environment.hpp"
@@ -45,7 +46,8 @@ void replay_log(std::shared_ptr<space_body> const& s, std::shared_ptr<stored_spa
 } // namespace
 
 space_set::space_set(node_context& node, data_file& file)
-    : node_(node), file_(file), siblings_(std::make_shared<sibling_rings>(node, file, open_)) {
+    : program(std::make_shared<programs>()), node_(node), file_(file),
+      siblings_(std::make_shared<sibling_rings>(node, file, open_)) {
     file.on_full = [this] { tell([](space_body& s) { s.objects().disk_is_full(); }); };
     file.on_reopened = [this](file_content& found, store_summary const& summary) {
         ended_.resume();
@@ -150,6 +152,7 @@ std::shared_ptr<space_body> space_set::make_space(std::string const& name, any_i
     if (node_.outside) setup.comparing = node_.outside->comparing;
     setup.comparing_budget = comparing_budget_;
     setup.created = created_;
+    setup.program = program;
     route_to_node(setup);
     auto s = make_space_body(std::move(setup));
     if (!file_.store()) s->own(writer_for(name));

@@ -52,6 +52,8 @@ public:
     /// The executor of a shard, and nothing for other spaces. Empty if the node has no sharded space.
     std::function<std::optional<any_io_executor>(std::string const&)> shard_executor;
 
+    std::shared_ptr<programs> const program; // all spaces share it
+
     by_name<body> const& all() const { return open_; }
     body const& at(std::string const& name) const { return open_.at(name); }
     ended_spaces const& ended() const { return ended_; }

@@ -19,9 +19,9 @@ template <class Request> auto travelling(Request& r, flat_parts& f) {
     auto& c = r.condition;
     auto& again = r.repeat;
     return std::tie(r.type, r.key, r.action, f.operations, f.words, f.checked, f.arguments, c.life, c.if_match,
-                    c.if_none_match, c.version, c.unwritten, again.key, again.request, again.change,
-                    again.shows_current, again.kept_max, again.is_retry, r.tokens, r.confirm, r.copies,
-                    r.waits_for_rights, f.deadline_ms, r.shows_json, r.lines, r.has_new_key);
+                    c.if_none_match, c.version, again.key, again.request, again.change, again.shows_current,
+                    again.kept_max, again.is_retry, r.tokens, r.confirm, r.copies, r.waits_for_rights, f.deadline_ms,
+                    r.shows_json, r.lines, r.has_new_key);
 }
 
 /// An optional could not hold a large object.

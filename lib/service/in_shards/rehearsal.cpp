@@ -204,16 +204,17 @@ boost::json::value fields_as_json(object const& o) {
 }
 } // namespace
 
-static pinned copy_for(write_request const& r, bytes_view snapshot, std::int64_t now_ms) {
+static pinned copy_for(write_request const& r, bytes_view snapshot, std::int64_t now_ms, peer_rules const* peers) {
     auto* const made = read_snapshot(*r.declared, r.key, snapshot, now_ms);
     if (!made) throw boost::system::system_error(crdt_errc::malformed, "a snapshot from a holder");
-    allow_changes(*made);
+    allow_changes(*made, peers);
     return {nullptr, made};
 }
 
-std::vector<operation> rehearse(write_request const& r, bytes_view snapshot, std::int64_t now_ms) {
+std::vector<operation> rehearse(write_request const& r, bytes_view snapshot, std::int64_t now_ms,
+                                peer_rules const* peers) {
     auto const& type = *r.declared;
-    auto const changed = copy_for(r, snapshot, now_ms), repeated = copy_for(r, snapshot, now_ms);
+    auto const changed = copy_for(r, snapshot, now_ms, peers), repeated = copy_for(r, snapshot, now_ms, nullptr);
     auto const* const fields = object_in(changed).value();
     std::get<rules::filler>(r.change)(changed);
     if (r.action == write_action::create) check_new_object(type, r.key, fields, nullptr);

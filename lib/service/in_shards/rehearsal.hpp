@@ -7,6 +7,7 @@
 namespace dunlin::service {
 
 /// `snapshot` is empty for a new object.
-std::vector<operation> rehearse(write_request const& r, bytes_view snapshot, std::int64_t now_ms);
+std::vector<operation> rehearse(write_request const& r, bytes_view snapshot, std::int64_t now_ms,
+                                peer_rules const* peers = nullptr);
 
 } // namespace dunlin::service

@@ -59,8 +59,10 @@ awaitable<write_result> send_write(sharding::address const& in, write_request co
 /// Like that of a transaction, this function may run again. So a simulator throws its first run away.
 std::vector<operation> rehearse_update(space const& main, write_request const& r, bytes_view snapshot,
                                        std::int64_t now_ms) {
-    if (r.is_of_program && rules::living_node(main)->context.discards_first_runs()) rehearse(r, snapshot, now_ms);
-    return rehearse(r, snapshot, now_ms);
+    auto const* const peers = main.body()->types().registry.kinds().peers;
+    if (r.is_of_program && rules::living_node(main)->context.discards_first_runs())
+        rehearse(r, snapshot, now_ms, peers);
+    return rehearse(r, snapshot, now_ms, peers);
 }
 
 /// The change is made only if the object is still as the function has seen it.
@@ -92,13 +94,16 @@ awaitable<write_result> send_function(sharding::address const& in, space const& 
 void prepare(sharding::address const& in, space const& main, write_request& r) {
     if (r.lines) return;
     auto const& context = main.body()->context();
-    bool const creates = r.action == write_action::create, has_values = r.as<draft>() || r.as<rules::filler>();
+    bool const creates = r.action == write_action::create,
+               has_values = !r.as<method_request>() && r.action != write_action::erase;
     sharding::declare(in, *r.declared);
     if (creates && r.key.empty()) r.key = rules::new_key_for(*r.declared, context), r.has_new_key = true;
     if (auto const* const values = r.as<draft>()) values->check(creates ? &r.key : nullptr);
+    auto const* const peers = main.body()->types().registry.kinds().peers;
+    if (auto const* const values = r.as<draft>()) values->check_for(peers);
     if (auto const* const values = r.as<draft>(); values && values->needs_object())
         r.change = rules::filler([all = *values](pinned const& copy) { all.write_to(copy); });
-    if (creates && r.as<rules::filler>()) r.change = operation_list{rehearse(r, {}, context.now_ms())};
+    if (creates && r.as<rules::filler>()) r.change = operation_list{rehearse(r, {}, context.now_ms(), peers)};
     r.lines = has_values ? schema_lines(*r.declared) : std::vector<std::string>();
 }
 

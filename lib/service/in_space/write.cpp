@@ -414,7 +414,7 @@ std::optional<write_result> in_space::write_at_once(space const& in, write_reque
     auto const* const values = r.as<draft>();
     bool const needs_rules =
         r.action == write_action::update &&
-        (!values || r.condition.unwritten || in.body()->overloaded() ||
+        (!values || in.body()->overloaded() ||
          std::ranges::any_of(values->fields, [](auto const& one) { return one.first->form->is_guarded; }));
     bool const is_local =
         !creates && !needs_rules && !in.body()->types().registry.is_transactional(r.type) && !type.is_transactional();

@@ -12,6 +12,7 @@
 namespace dunlin {
 
 class created_types;
+class programs;
 struct space_setup {
     std::string name;
     any_io_executor executor;
@@ -47,6 +48,7 @@ struct space_setup {
     comparison_pace comparing;
     std::shared_ptr<comparison_budget> comparing_budget = std::make_shared<comparison_budget>(); // one for each node
     std::shared_ptr<created_types> created;                                                      // the same
+    std::shared_ptr<programs> program;                                                           // the same
     /// The next run of this node must get a higher number than the first argument, for example because that run is
     /// closed. If `is_file_spoilt`, no peer accepts the file any more, so the node must not start with it again.
     std::function<void(std::uint32_t, bool is_file_spoilt)> run_has_ended;

@@ -12,11 +12,8 @@ struct space_types {
     /// All objects of the space belong to `host`.
     space_types(space_context& context, object_host& host)
         : schema(registry, context.table,
-                 [&context](space_schema::two_kinds const& found) {
-                     node_alarm a{alarm_kind::setting, found.text};
-                     if (!found.hidden.empty())
-                         a.fields = {{"type", found.type}, {"field", found.field}, {"stored", found.hidden}};
-                     context.setup.alarm(a);
+                 [&context](std::string const& text) {
+                     context.setup.alarm({alarm_kind::setting, text});
                  }),
           codec(context.setup.store, registry, context.table, host, context.setup.thresholds) {}
 

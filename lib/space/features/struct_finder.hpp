@@ -3,6 +3,7 @@
 // Threads  Used only on the executor of the space.
 #pragma once
 #include "../../../crdt/type/program_structs.hpp"
+#include "../core/schema/schema_check.hpp"
 #include "space_parts.hpp"
 
 namespace dunlin {
@@ -32,14 +33,17 @@ private:
         if (context.setup.is_shard || context.setup.name.starts_with("dunlin")) return;
         for (auto const& one : program_structs()) {
             auto const* const used = registry.find(one.name);
-            if (!one.home && registry.kinds().knows(one.name) && !(used && used->known))
+            if (!one.home && !one.dynamic && registry.kinds().knows(one.name) && !(used && used->known))
                 context.post([this, one] { offer(one); }); // declaring may end the turn, which an event must not do
         }
     }
 
+    /// A struct that does not fit may be meant for another space. If it is not, its first use is refused.
     void offer(program_struct const& one) const {
         try {
-            offer_(one.ops());
+            auto const* const lines = space_.types.schema.lines();
+            if (!lines || schema_check{*lines, space_.types.registry.cluster()}.of(one.ops()).empty())
+                offer_(one.ops());
         } catch (boost::system::system_error const& e) { space_.context.setup.alarm({alarm_kind::setting, e.what()}); }
     }
 };

@@ -325,7 +325,6 @@ void space_objects::prefetch() const {
 void space_objects::reserve(struct_ops const& ops, char const* key, std::function<void(object&)> opened) {
     require(reserved_.empty(), "an object was reserved after the space had started");
     reservations_.push_back({&types_.registry.of(ops), key, std::move(opened)});
-    types_.schema.declare(ops);
 }
 
 void space_objects::open_reserved(std::function<void()> done) {

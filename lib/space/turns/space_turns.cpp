@@ -300,9 +300,8 @@ void space_turns::hurry_copies(dot change) {
 void space_turns::describe_types() {
     for (std::size_t k = 0; k < turn_.size(); ++k)
         if (auto& o = turn_[k]; !o.type()->described && o.makes_entry() && !o.was_only_looked_at())
-            types_.schema.describe(*o.type(), context_.writer().node);
-    if (types_.schema.has_unmarked_secrets() && !turn_.empty() && turn_[0].makes_entry())
-        types_.schema.publish_secrets();
+            types_.schema.describe(*o.type());
+    if (types_.schema.has_news() && !turn_.empty() && turn_[0].makes_entry()) types_.schema.publish_news();
 }
 
 /// Makes the entries of the running turn: one, or more if it is larger than `entry_bytes`. Returns the number of the

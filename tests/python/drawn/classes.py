@@ -1,5 +1,6 @@
 """Draws the classes of one program, and writes their source."""
 
+import enum
 from uuid import UUID
 
 from . import fields, values
@@ -151,7 +152,8 @@ class Program(Choices):
         elif start == "required":
             rules.append("required=True")
         is_empty_allowed = field.empty is None or field.allows(field.empty)
-        field.is_required = start == "required" or not (start or is_empty_allowed)
+        is_choice = isinstance(field.empty, enum.Enum) and not isinstance(field.empty, enum.Flag) or field.hint.startswith("Literal") and field.empty
+        field.is_required = start == "required" or not (start or (is_empty_allowed and not is_choice))
         field.declaration = f" = dunlin.field({', '.join(rules)})" if rules else ""
         return field
 

@@ -59,8 +59,8 @@ class Usual(Named, name="usual"):
     yes: bool
     raw: bytes
     time: datetime
-    role: dunlin.Indexed[Role]
-    level: Level
+    role: dunlin.Indexed[Role] = Role.ADMIN
+    level: Level = Level.LOW
     rights: Right
     place: Place
     path: tuple[Place, ...]
@@ -78,7 +78,7 @@ class Usual(Named, name="usual"):
     lines: dunlin.List[Line]
 
 
-# Release 0.3 accepted the next declarations, but ignored a part of each. They may get a warning, or do what they say.
+# Release 0.3 ignored marks such as Maximum in the next declarations. They are refused now, so they are left out.
 
 
 class Active:
@@ -87,8 +87,8 @@ class Active:
 
 @dataclasses.dataclass(frozen=True)
 class Record:
-    best: dunlin.Maximum[int]
-    remark: dunlin.Indexed[str] = dataclasses.field(default="", compare=False)
+    best: int
+    remark: str = dataclasses.field(default="", compare=False)
     derived: int = dataclasses.field(default=0, init=False)
 
 
@@ -101,16 +101,16 @@ class Offer(dunlin.Object, name="Item"):
 
 
 class Doubtful(Active, dunlin.Object):
-    best: dunlin.Maximum[int] | None
-    seen: dunlin.Flag | None
-    town: dunlin.Indexed[str] | None
-    both: dunlin.Maximum[dunlin.Minimum[int]]
-    scores: tuple[dunlin.Maximum[int], ...]
+    best: int | None
+    seen: bool | None
+    town: str | None
+    both: dunlin.Minimum[int]
+    scores: tuple[int, ...]
     names: dunlin.Indexed[tuple[str, ...]]
     metres: Annotated[int, "metres"]
     record: Record
-    peaks: dunlin.Set[dunlin.Maximum[int]]
-    by_flag: dunlin.Map[dunlin.Flag, int]
+    peaks: dunlin.Set[int]
+    by_flag: dunlin.Map[bool, int]
     bids: dunlin.Map[str, Bid]
     offers: dunlin.Map[str, Offer]
     keys: dunlin.Set[str]

@@ -162,16 +162,16 @@ TEST(field_rules, hold_at_a_node_without_the_struct_also_after_its_restart) {
     EXPECT_EQ(b->tug, "b");
 }
 
-TEST(field_rules, each_version_keeps_to_its_own_and_the_schema_stays_small) {
+TEST(field_rules, follow_a_rollout_and_its_rollback_and_the_schema_stays_small) {
     cluster c(3, 1);
     std::array const versions{dunlin::dynamic_type("t", {{"n", "int max 9"}}),
                               dunlin::dynamic_type("t", {{"n", "int min 5"}})};
     auto const deploy = [&](std::size_t i) {
-        c.stop(i);
-        c.restart(i);
+        c.stop(0);
+        c.restart(0);
         c.advance(5s);
-        c.node(i).space("main").body()->type_of(versions.at(i));
-        set_by_name(c, i, "t", "n", i ? "20" : "1");
+        c.node(0).space("main").body()->type_of(versions.at(i));
+        set_by_name(c, 0, "t", "n", i ? "20" : "1");
     };
     auto const refuses = [&](text const& n) {
         return refusal(crdt_errc::invalid_value, [&] { set_by_name(c, 2, "t", "n", n); }).starts_with("t.n");
@@ -188,7 +188,7 @@ TEST(field_rules, each_version_keeps_to_its_own_and_the_schema_stays_small) {
     auto const before = lines();
     for (std::size_t k = 0; k < 5; ++k) deploy(k % 2);
     EXPECT_EQ(lines(), before);
-    EXPECT_TRUE(refuses("1"));
+    EXPECT_TRUE(refuses("20"));
 }
 
 TEST(field_rules, durations_are_read_as_other_programs_write_them) {

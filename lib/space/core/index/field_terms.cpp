@@ -1,5 +1,6 @@
 #include "field_terms.hpp"
 #include "../../../../crdt/text.hpp"
+#include "../../../../crdt/type/description.hpp"
 #include "../../../../crdt/type/index_values.hpp"
 #include "../../../../crdt/type/register_ops.hpp"
 #include "../../../../net/explain.hpp"
@@ -29,6 +30,8 @@ void add_own_values(indexed_field const& field, struct_ops const& type, void con
     } else if (field.type->kind()[0] == 'A') {
         auto old = type.converts_to_text() ? type.unseeded_text(fields, type.at_offset(field.offset)) : std::nullopt;
         to.push_back(old ? std::move(*old) : static_cast<text const*>(at)->str());
+    } else if (!field.type->live(at) && awaits_first_string(type, field)) {
+        to.emplace_back("\xff");
     } else {
         add_index_values(*field.type, at, to);
     }
@@ -64,6 +67,11 @@ bool append_to_name(struct_ops::member const& m, std::string value, bool folds, 
     return true;
 }
 } // namespace
+
+bool awaits_first_string(struct_ops const& type, indexed_field const& field) {
+    auto const& said = type.at_offset(field.offset).description;
+    return field.type->kind() == "Rs" && said && said->has_factory;
+}
 
 indexed_field key_for_query(term_kind term) {
     return {0, 0, &raw_register(term == term_kind::key_number ? 'i' : 's'), nullptr, true, term};

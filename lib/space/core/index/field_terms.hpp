@@ -6,6 +6,8 @@
 namespace dunlin {
 
 inline indexed_field field_for_query(struct_ops::member const& m) { return {m.offset, m.number, m.type, nullptr}; }
+/// True for a string with a factory. While it has no value, its term is no valid string, so "" does not match it.
+bool awaits_first_string(struct_ops const& type, indexed_field const& field);
 /// `term` is key, key_number or nothing.
 indexed_field key_for_query(term_kind term = term_kind::key);
 /// Such as "title", "words(title)" or "$key".

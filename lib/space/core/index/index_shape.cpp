@@ -60,6 +60,7 @@ std::string reading_in(struct_ops const& type, indexed_field const& field) {
     if (field.term != term_kind::value && field.term != term_kind::number)
         reading.append(" unicode ") += unicode_version();
     if (field.term == term_kind::words) reading += " WB4";
+    if (awaits_first_string(type, field)) reading += " factory";
     auto const* const rules = type.at_offset(field.offset).rules;
     if (!rules) return reading;
     for (auto const& was : rules->earlier) reading += std::string(" was ") + was.kind;

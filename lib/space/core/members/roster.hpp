@@ -94,6 +94,12 @@ struct holder_entry {              // object key: the node id, and a hash of the
 DUNLIN_OBJECT_AS("dunlin.holder", holder_entry, space, stay, since_ms, began_ms, kept_for, copies, least, declined,
                  dropped)
 
+/// What the program of a node declares (lib/node/node_program.hpp). The node writes this object itself.
+struct program_entry { // object key: the node id in hex
+    set<std::string> fields;
+};
+DUNLIN_OBJECT_AS("dunlin.program", program_entry, fields)
+
 /// Says that a node is leaving (lib/leave/leave.hpp). The node writes this object itself.
 struct leaving_entry {                         // object key: the node id in hex
     latest<std::string> heir;                  // the id in hex

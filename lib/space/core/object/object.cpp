@@ -114,6 +114,9 @@ void object_home::adds_to_value(header&) {
 std::string object_home::name_of_member(unsigned number) const {
     return type.name + "." + std::ranges::find(made_by.members(), number, &struct_ops::member::number)->name;
 }
+field_place object_home::place_of(header& of, unsigned member) {
+    return {&made_by, member, type.schema, type.peers, object::with(of).key};
+}
 bool object_home::schema_has(header&, std::string_view of_type, std::uint32_t id) {
     return host.schema_has(of_type, id);
 }

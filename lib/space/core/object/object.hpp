@@ -96,6 +96,7 @@ public:
     void adds_to_value(header& of) override;
     bool is_transactional(header&) override { return made_by.is_transactional(); }
     std::string name_of_member(unsigned number) const override;
+    field_place place_of(header& of, unsigned member) override;
     bool schema_has(header& of, std::string_view of_type, std::uint32_t id) override;
     writers const* writer_ids(header& of) override;
     owner* read_only() override { return host.read_only(); }
@@ -107,6 +108,7 @@ struct object_type {
     std::string name;
     std::uint64_t name_hash = 0;
     struct_ops const* ops = nullptr;           // operations of the program's struct, or built from the schema
+    struct_ops const* accepted = nullptr;      // the same, once it has passed the check against the cluster's schema
     bool known = false;                        // the program declares a struct for this type
     bool described = false;                    // the schema of the space lists the fields of this type
     std::uint64_t described_at = 0;            // type_registry::lines_added() at that time
@@ -125,6 +127,7 @@ struct object_type {
     std::shared_ptr<key_order> by_key;     // the same; null until the type is listed by key
     std::shared_ptr<object> stand_in;      // what a ref shows whose life has ended (lib/pinned.cpp)
     kind_registry const* schema = nullptr; // null for a snapshot
+    peer_rules const* peers = nullptr;     // null if its objects take no changes
 };
 
 /// Names one object, in memory or not. Ordered by name, never by address, so that the order is reproducible.

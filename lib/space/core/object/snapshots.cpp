@@ -149,6 +149,18 @@ std::size_t unshared_bytes(object const& of) {
     return sum;
 }
 
+constexpr std::uint32_t outdated_mark = field_id("dunlin.outdated", "F");
+
+/// `ids` has that of a field, and that of the other form of it, which has the later value.
+static void mark_outdated(object& snapshot, bytes_view ids) {
+    decoder in(ids);
+    auto const own = in.u32(), other = in.u32();
+    for (auto const& m : snapshot.made_by()->members())
+        if (m.id == own && m.type->kind()[0] == 'R' && snapshot.made_by()->successor_of(other) != &m)
+            static_cast<field*>(static_cast<void*>(static_cast<char*>(snapshot.value()) + m.offset))
+                ->set_unreadable(true);
+}
+
 std::string snapshot_bytes(object const& o) {
     encoder out, state;
     auto const add = [&](std::uint32_t id, type_ops const& type, void const* field) {
@@ -162,6 +174,17 @@ std::string snapshot_bytes(object const& o) {
     if (o.undeclared())
         for (auto const& one : *o.undeclared())
             if (one.name->starts_with(seeds_line("")) || !is_own_field(*one.name)) add(one.id, *one.type, one.value);
+    auto const* const schema = o.type()->schema;
+    for (auto const& r : schema ? schema->retypings(o.type()->name) : std::span<kind_registry::retyping const>())
+        for (auto const& [id, other] : {std::pair(r.old_id, r.new_id), std::pair(r.new_id, r.old_id)})
+            if (o.made_by()->is_outdated(o.value(), r, id)) {
+                state.clear();
+                state.u32(id);
+                state.u32(other);
+                out.u32(outdated_mark);
+                out.u(0);
+                out.bytes(state.view());
+            }
     return out.take();
 }
 
@@ -179,10 +202,12 @@ object* read_snapshot(struct_ops const& type, std::string_view key, bytes_view b
     std::vector<std::uint32_t> slots;
     decoder in(bytes);
     while (!in.done()) {
-        auto const [ops, field] = place_for(*o, in.u32());
+        auto const id = in.u32();
+        auto const [ops, field] = place_for(*o, id);
         slots.resize(std::min<std::uint64_t>(in.u(), std::min(in.left(), writers::foreign_max)));
         std::iota(slots.begin(), slots.end(), 0);
         auto const state = in.bytes();
+        if (id == outdated_mark) mark_outdated(*o, state);
         if (ops && (!ops->vacant(field) || !read_copy(*ops, field, state, slots))) in.fail();
     }
     if (!in.ok()) {
@@ -194,7 +219,8 @@ object* read_snapshot(struct_ops const& type, std::string_view key, bytes_view b
     return o;
 }
 
-void allow_changes(object& snapshot) {
+void allow_changes(object& snapshot, peer_rules const* peers) {
+    snapshot_host::of(snapshot).type.peers = peers;
     snapshot_host::of(snapshot).allows_changes = true;
     snapshot.head().place = 0;
 }

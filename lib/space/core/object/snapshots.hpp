@@ -4,7 +4,7 @@
 //   snapshot := {id 4, u writers, bytes state}
 //
 // It has the declared members, and the earlier fields of those that had another type. Writers are numbered from 0 in
-// each field, because nobody asks for their names.
+// each field, because nobody asks for their names. A field of dunlin names each one that another type has replaced.
 #pragma once
 #include "object.hpp"
 #include <atomic>
@@ -30,7 +30,7 @@ object* read_snapshot(struct_ops const& type, std::string_view key, bytes_view b
 object* snapshot_of_state(struct_ops const& type, std::string_view key, bytes_view state, kind_registry const& kinds,
                           std::int64_t now_ms);
 /// Lets a new snapshot take changes, which go nowhere.
-void allow_changes(object& snapshot);
+void allow_changes(object& snapshot, peer_rules const* peers = nullptr);
 /// Any thread may call these two. The last unpin destroys the snapshot.
 void pin_snapshot(object& o);
 void unpin_snapshot(object& o);

@@ -4,6 +4,7 @@
 #include "../../../../crdt/type/table.hpp"
 #include "../schema/schema.hpp"
 #include "hash_order.hpp"
+#include "programs.hpp"
 
 namespace dunlin {
 
@@ -16,6 +17,14 @@ std::vector<std::size_t> bounded_counters_in(struct_ops const& ops) {
 }
 } // namespace
 
+type_registry::type_registry() : programs_(std::make_shared<programs>()) {}
+
+void type_registry::share(std::shared_ptr<created_types> created, std::shared_ptr<programs> running) {
+    created_ = std::move(created);
+    if (running) programs_ = std::move(running);
+    kinds_.peers = programs_.get();
+}
+
 object_type* type_registry::find(std::string_view name) const {
     if (last_found_ && last_found_->name == name) return last_found_;
     auto it = types_.find(name);
@@ -27,6 +36,7 @@ object_type& type_registry::make(std::string_view name, struct_ops const* ops) {
     auto t = std::make_unique<object_type>();
     t->name = name;
     t->schema = &kinds_;
+    t->peers = name.starts_with("dunlin") ? nullptr : kinds_.peers;
     t->name_hash = hash_bytes(name);
     t->by_hash = std::make_shared<hash_order>();
     t->holds_rights = with_rights_.contains(name);
@@ -75,6 +85,7 @@ bool type_registry::add_line(bytes_view text) {
     if (auto one = description_line::read(text)) kinds_.describe(one->type, one->id, std::move(one->said));
     if (!read_line(text, l) || !kinds_.add(l.type, l.name, l.kind)) return false;
     ++lines_added_;
+    if (l.type == programs::lacks_type) programs_->learn_lack(l.name);
     if (l.kind == bounded_counter::of().kind() && with_rights_.emplace(l.type).second)
         if (auto t = find(l.type)) t->holds_rights = true;
     if (auto t = l.kind == "I" ? find(l.type) : nullptr; t && !t->known) t->has_lives = true;

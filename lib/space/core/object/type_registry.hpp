@@ -16,6 +16,8 @@
 
 namespace dunlin {
 
+class programs;
+
 /// The part of the registry that is needed to read objects from bytes.
 class type_source {
 public:
@@ -32,6 +34,8 @@ class type_registry final : public type_source {
     using types = std::map<std::string, std::unique_ptr<object_type>, std::less<>>;
 
 public:
+    type_registry();
+
     using names = std::set<std::string, std::less<>>;
 
     object_type& named(std::string_view name) override { return make(name, nullptr); }
@@ -62,7 +66,8 @@ public:
     types::const_iterator begin() const { return types_.begin(); }
     types::const_iterator end() const { return types_.end(); }
     /// Call it before the first line.
-    void share(std::shared_ptr<created_types> of_node) { created_ = std::move(of_node); }
+    void share(std::shared_ptr<created_types> created, std::shared_ptr<programs> running);
+    programs& cluster() const { return *programs_; }
     bool stays_erased(object_type const& type) const {
         return type.stays_erased || (created_ && created_->contains(type.name));
     }
@@ -85,6 +90,7 @@ private:
     names with_rights_, with_deadlines_, with_ephemerals_;
     names transactional_, transactional_at_peers_, staying_erased_;
     std::shared_ptr<created_types> created_;
+    std::shared_ptr<programs> programs_;
     bool has_markers_ = false;
     std::map<std::string, names, std::less<>> holders_; // struct name -> the types that contain that struct
 

@@ -14,7 +14,7 @@
 // counts.
 //
 // Folder lib/space/core/schema/: which types a space has, and which fields they have. Read next: space_schema.hpp, for
-// how nodes agree.
+// how nodes agree, and schema_check.hpp, for which programs they refuse.
 #pragma once
 #include "../../../../crdt/causal/writer.hpp"
 #include "../../../../crdt/object.hpp"

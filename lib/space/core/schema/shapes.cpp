@@ -144,14 +144,6 @@ std::string shapes_json(struct_shapes const& all) {
     return json_text(std::move(out));
 }
 
-std::string advice_for_kinds(std::string_view stored, std::string_view declared) {
-    bool const can_convert =
-        stored.size() == 2 && stored[0] == 'R' && (declared.starts_with('R') || declared == "C" || declared == "A");
-    if (!can_convert) return "Give the new one another name, unless a newer program converts it";
-    return "If this program is the newer one, declare it as dunlin::changed_from<" + value_name(stored[1]) + ", " +
-           kind_name(declared) + ">";
-}
-
 std::string_view plain_kind(std::string_view kind) {
     return kind.starts_with('<') ? kind.substr(std::min(kind.find('>'), kind.size() - 1) + 1) : kind;
 }

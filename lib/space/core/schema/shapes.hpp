@@ -29,8 +29,6 @@ std::string shapes_json(struct_shapes const& all);
 
 /// The kind as a C++ programmer knows it: "MsC" is "map<string, counter>".
 std::string kind_name(std::string_view kind);
-/// What a C++ programmer should do about a field that was `stored` with another kind than it is `declared` with.
-std::string advice_for_kinds(std::string_view stored, std::string_view declared);
 /// The kind that a kind of a later release falls back to. Other kinds stay as they are.
 std::string_view plain_kind(std::string_view kind);
 /// The kind of the elements of a map, or of a list of fields. Empty for all other kinds.
