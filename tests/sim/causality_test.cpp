@@ -102,6 +102,23 @@ TEST(cluster, a_clear_removes_what_it_saw_and_nothing_that_came_later) {
     }
 }
 
+// The end of a turn writes the schema. On threads, any statement ends the turns that handlers have left open.
+TEST(cluster, a_turn_of_another_space_may_end_inside_an_atomic) {
+    cluster c(1, seed(102));
+    c.run(0, [](dunlin::node& n) -> awaitable<void> {
+        auto shop = n.space("shop");
+        dunlin::ref<player> here = co_await n.open<player>("p");
+        dunlin::ref<player> there = co_await shop.open<player>("p");
+        there->score += 1;
+        n.atomic([&] {
+            here->score += 2;
+            shop.seal();
+            EXPECT_THROW(there->score += 4, boost::system::system_error);
+        });
+        EXPECT_EQ(long(here->score + there->score), 3);
+    });
+}
+
 // An atomic may change only one space. Changing two is a programming error, whose message names both.
 TEST(cluster, an_atomic_over_two_spaces_is_refused_by_the_names_of_both) {
     cluster c(1, seed(101));

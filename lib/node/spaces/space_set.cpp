@@ -279,9 +279,7 @@ space space_set::named(std::string const& name, any_io_executor executor) {
     thread_check::scope inside(*node_.threads);
     if (auto const why = shut_out_.code(); why && node_.state.opens_spaces())
         return {stopped_space(name, executor, why), node_.body};
-    // The list of the node's spaces is no part of an atomic of the program.
-    auto const resume = [](auto* paused) { atomic_now = paused; };
-    std::unique_ptr<space_context const, decltype(resume)> const pause(std::exchange(atomic_now, nullptr), resume);
+    outside_atomic const for_the_list_of_spaces;
     return {open(name, executor), node_.body};
 }
 

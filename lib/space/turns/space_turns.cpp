@@ -308,6 +308,7 @@ void space_turns::describe_types() {
 /// last one; 0 if no entry was made.
 std::uint64_t space_turns::seal_turn(std::size_t entry_bytes) {
     thread_check::scope inside(context_.threads());
+    outside_atomic const of_another_space; // the turn was open before that atomic, and its end adds changes
     auto& observer = context_.observer();
     if (!to_mark_.empty()) mark_erases();
     for (auto o : turn_.drop_unchanged()) objects_.unpin(*o);
