@@ -154,6 +154,7 @@ def fill():
 def fill_for_browser():
     fill()
     full, day = node.create(Specimen, 1, caption="One"), date(1990, 5, 17)
+    del full.spare, full.plan, full.active  # create() has stored their defaults
     full.caption, full.pin, full.raw, full.price = "One\r\ntwo", "sesame", b"\0\xff", Decimal("12.5")
     full.born, full.shift, full.hours[day] = day, timedelta(hours=2), timedelta(minutes=90)
     full.visit = Visit(datetime(2030, 1, 2, 3, 4, 5, 678901, UTC), 2)
