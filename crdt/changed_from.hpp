@@ -5,8 +5,9 @@
 //   dunlin::changed_from<std::string, dunlin::text> body;
 //   dunlin::changed_from<std::string, dunlin::latest<std::int64_t>, cents_in, price_of> price;
 //
-// F is a latest, a counter or a text. `Forth` makes its value of an Old, and `Back` does the reverse. They must not
-// throw, and must give the same result on all nodes. Without both, values are converted by way of their JSON.
+// F is a latest, a counter or a text. `Forth` makes its value of an Old, and `Back` does the reverse. They must give
+// the same result on all nodes, and throw for a value that does not fit. Without both, values are converted by way of
+// their JSON.
 //
 // Concurrent  of the writes of older and newer programs, the latest one counts. A counter adds to the old number. Older
 //             programs see the writes of a latest, unless it has `Forth` without `Back`.
@@ -29,8 +30,12 @@ template <class Old, class F, auto Forth = nullptr, auto Back = nullptr> class c
             return [](bytes_view bytes) -> std::optional<std::string> {
                 From v{};
                 value_codec<From>::get(bytes, v);
-                To const other = Convert(v);
-                return value_fits(other) ? std::optional(bytes_of(other)) : std::nullopt;
+                try {
+                    To const other = Convert(v);
+                    return value_fits(other) ? std::optional(bytes_of(other)) : std::nullopt;
+                } catch (std::bad_alloc const&) { throw; } catch (...) {
+                    return std::nullopt;
+                }
             };
         else if constexpr (!is_usual)
             return {};

@@ -326,15 +326,17 @@ private:
     template <class> static auto read(sequence::loop const& of, std::size_t at) {
         return view_of(list_body::bytes_in(of, at));
     }
-    template <class F> static void with_bytes(argument x, F f) {
+    template <class F> void with_bytes(argument x, F f) const {
         if constexpr (std::same_as<T, std::string>) {
             if (x.size() > value_bytes_max) throw_out_of_bound("a list's value is at most 1 MiB");
+            this->check_for_peers(x);
             return f(x);
         } else {
             check_times(x);
             if (!value_fits(x)) throw_out_of_bound("a list's value is at most 1 MiB");
             encoder out;
             value_codec<T>::put(out, x);
+            this->check_for_peers(out.view());
             f(out.view());
         }
     }

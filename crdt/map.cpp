@@ -154,12 +154,13 @@ map_body& map_body::outermost(encoder& path, type_ops const*& child) {
     return root ? *root : *this;
 }
 
-void* map_ops::reach(body& x, type_ops const& child, bytes_view path) {
+void* map_ops::reach(body& x, type_ops const& child, bytes_view path, bool checks_keys) {
     decoder in(path);
     auto key = in.bytes();
     if (key.size() > value_bytes_max || path.size() > value_bytes_max + 16)
         throw_out_of_bound("map: a key, together with the keys of the enclosing maps, is at most 1 MiB");
     if (child.ephemerals() == ephemerals_in::all) ephemeral_body::check_path(path.size());
+    if (checks_keys && !x.look(key)) x.check_peer_rules(key, &child);
     // touch() comes first, so that no child is created if it throws.
     x.touch();
     auto& r = rows_of(x, child);
@@ -176,9 +177,11 @@ void* map_ops::reach(body& x, type_ops const& child, bytes_view path) {
         inner = s->at_offset(offset).type;
         v += offset;
     }
-    return reach(at(v), static_cast<map_ops const*>(inner)->child_, path.substr(path.size() - in.left()));
+    return reach(at(v), static_cast<map_ops const*>(inner)->child_, path.substr(path.size() - in.left()), checks_keys);
 }
 
-void* map_body::reach_path(type_ops const& child, bytes_view path) { return map_ops::reach(*this, child, path); }
+void* map_body::reach_path(type_ops const& child, bytes_view path) {
+    return map_ops::reach(*this, child, path, nodes_with_peer_rules.load(std::memory_order_relaxed) != 0);
+}
 
 } // namespace dunlin

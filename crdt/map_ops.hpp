@@ -41,7 +41,7 @@ public:
 
     type_ops const& child() const { return child_; }
     struct_ops const* nested() const override { return child_.nested(); }
-    static void* reach(body& x, type_ops const& child, bytes_view path);
+    static void* reach(body& x, type_ops const& child, bytes_view path, bool checks_keys = false);
 
     void make(void* v) const override { new (v) made(); }
     void destroy(void* v) const override { static_cast<made*>(v)->~made(); }

@@ -143,6 +143,7 @@ public:
             check_times(x);
             if (wanted.emplace_back(value_bytes<T>(x).view()).size() > value_bytes_max)
                 throw_out_of_bound("set: an element is at most 1 MiB");
+            if (!body::contains_bytes(wanted.back())) this->check_for_peers(wanted.back());
         }
         sort_values(wanted);
         for (std::uint32_t at = 0; at < body::row_count(); ++at)
@@ -163,6 +164,7 @@ public:
         check_times(x);
         value_bytes<T> bytes(x);
         if (grows_only && body::contains_bytes(bytes.view())) return false;
+        this->check_for_peers(bytes.view());
         return body::insert_bytes(bytes.view());
     }
     /// Returns true if the element was in the set. With remove_wins, erasing an absent element is a change too: the

@@ -347,6 +347,7 @@ std::string key_words_in(field_declaration const& f) {
                                        : "";
 }
 bool is_dropped(field_declaration const& f) { return f.type.starts_with("dropped<") && f.type.ends_with('>'); }
+bool is_key_name(field_declaration const& f) { return f.type == "key_name"; }
 bool is_key(field_declaration const& f) { return !key_words_in(f).empty(); }
 
 /// As in a C++ struct, the members of a nested struct become members of the outer one.
@@ -358,7 +359,8 @@ std::vector<field_form::member> read_members(std::string const& type, std::vecto
     bool const is_typed = std::ranges::count(fields, "typed", &field_declaration::type) > 0;
     std::size_t offset = 0;
     for (auto const& f : fields) {
-        if (f.type == "erase_wins" || f.type == "transactional" || f.type == "typed" || is_key(f) || is_dropped(f))
+        if (f.type == "erase_wins" || f.type == "transactional" || f.type == "typed" || is_key(f) || is_key_name(f) ||
+            is_dropped(f))
             continue;
         auto const where = "the field '" + printable(f.name) + "' of '" + printable(type) + "'";
         auto const add = [&](field_form::member m) {
@@ -408,8 +410,11 @@ field_form const& struct_form(std::string const& name, std::vector<field_declara
     for (auto const& f : fields)
         if (auto const from = f.type.find('<') + 1; is_dropped(f))
             dropped += f.type.substr(from, f.type.size() - from - 1) + ",";
+    auto const shown_key = std::ranges::find_if(fields, is_key_name);
+    auto const key_name = shown_key == fields.end() ? "" : shown_key->name;
     encoder identity;
     identity.bytes(dropped);
+    identity.bytes(key_name);
     identity.raw("{" + name + "}" + keys + (is_transactional ? "!" : has_lives ? "+" : "-"));
     for (auto const& m : members) {
         identity.bytes(m.name + (m.is_indexed ? "+" : "-") + identity_of(*m.form));
@@ -428,8 +433,9 @@ field_form const& struct_form(std::string const& name, std::vector<field_declara
         if (has_lives)
             add_member(parts, "", "", std::exchange(size, size + sizeof(erase_wins)), erase_wins::of(),
                        sizeof(erase_wins), is_transactional ? &transactional::rules() : nullptr);
-        auto const* const ops = store.keep(std::make_unique<struct_ops>(
-            name, size, nullptr, nullptr, std::move(parts), keys.empty() ? nullptr : read_description(keys), dropped));
+        auto const* const ops = store.keep(std::make_unique<struct_ops>(name, size, nullptr, nullptr, std::move(parts),
+                                                                        keys.empty() ? nullptr : read_description(keys),
+                                                                        dropped, key_name));
         return field_form{name, ops, 0, nullptr, std::move(members)};
     });
 }

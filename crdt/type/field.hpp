@@ -203,6 +203,13 @@ public:
     field_place place() const { return is_attached() ? head().up->place_of(head(), member()) : field_place(); }
     /// The place of a member of one of its elements, which have the type `child`.
     field_place place_below(type_ops const* child, unsigned member) const;
+    /// Throws if the program of a peer does not allow this value in the field, or in its set or list.
+    void check_for_peers(std::string_view value) const {
+        if (nodes_with_peer_rules.load(std::memory_order_relaxed)) [[unlikely]]
+            check_peer_rules(value, nullptr);
+    }
+    /// With `child`, the field is a map with such elements, and the value is a key.
+    void check_peer_rules(std::string_view value, type_ops const* child) const;
     unsigned member() const { return link_ >> 6 & 1023; }
 
     header& head() const {

@@ -39,6 +39,16 @@ static struct_ops::member const* member_for_peers(field_place const& at) {
     return at.type && at.peers && at.peers->has_demands() ? at.type->with_number(at.member) : nullptr;
 }
 
+void field::check_peer_rules(bytes_view value, type_ops const* child) const {
+    auto const maps_in = [](type_ops const& type) {
+        return std::size_t(std::ranges::count(std::string_view(type.kind()).substr(0, type.kind().find('{')), 'M'));
+    };
+    auto const at = place();
+    if (auto const* const m = member_for_peers(at))
+        at.peers->check(at.type->name(), m->name, m->id, m->rules, value,
+                        child ? std::optional(maps_in(*m->type) - maps_in(*child) - 1) : std::nullopt);
+}
+
 bool register_body::checks_values() const {
     if (rules_ & ~guarded) return true;
     auto const at = nodes_with_peer_rules ? place() : field_place();
@@ -49,8 +59,7 @@ bool register_body::checks_values() const {
 /// `value` is empty unless checks_values(), so a rule that has arrived since then must not see it.
 void register_body::check_bytes(std::optional<bytes_view> value) const {
     if (auto const number = std::size_t(rules_ & ~guarded)) value_checks[number](*this, *value);
-    auto const at = value && nodes_with_peer_rules ? place() : field_place();
-    if (auto const* const m = member_for_peers(at)) at.peers->check(at.type->name(), m->name, m->id, m->rules, *value);
+    if (value) check_for_peers(*value);
     require_permit();
 }
 

@@ -30,9 +30,10 @@ struct_ops::struct_ops(std::string name)
 
 struct_ops::struct_ops(std::string name, std::size_t size, void (*maker)(void*), void (*destroyer)(void*),
                        std::vector<member> members, std::shared_ptr<field_description const> keys,
-                       std::string_view dropped)
+                       std::string_view dropped, std::string key_name)
     : type_ops("{" + name + "}", size), name_(std::move(name)), make_(maker), destroy_(destroyer),
-      members_(std::move(members)), keys_(std::move(keys)), checks_new_objects_(keys_ != nullptr) {
+      members_(std::move(members)), keys_(std::move(keys)), key_name_(std::move(key_name)),
+      checks_new_objects_(keys_ != nullptr) {
     for (auto const word : std::views::split(dropped, ','))
         if (std::string_view const one(word.begin(), word.end()); one.find_first_not_of(' ') != one.npos)
             dropped_.emplace_back(one.substr(one.find_first_not_of(' ')));

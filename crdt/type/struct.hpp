@@ -46,7 +46,7 @@ public:
     /// `maker` and `destroyer` construct and destroy the C++ struct. They are null for a type that has none.
     struct_ops(std::string name, std::size_t size, void (*maker)(void*), void (*destroyer)(void*),
                std::vector<member> members, std::shared_ptr<field_description const> keys = {},
-               std::string_view dropped = {});
+               std::string_view dropped = {}, std::string key_name = {});
 
     std::string const& name() const { return name_; }
     std::vector<member> const& members() const { return members_; } // sorted by id
@@ -58,6 +58,8 @@ public:
     bool has_layout_of(struct_ops const& other) const;
     /// Null if any string can be the key of an object.
     std::shared_ptr<field_description const> const& keys() const { return keys_; }
+    /// The attribute that shows the key like a field. Empty if there is none.
+    std::string const& key_name() const { return key_name_; }
     /// The stored names whose values the program gives up: fields, their members, types and spaces.
     std::vector<std::string> const& dropped() const { return dropped_; }
     /// These two are about the declaration of the program: see description.hpp.
@@ -193,6 +195,7 @@ private:
     std::vector<member> members_;
     std::shared_ptr<field_description const> keys_;
     std::vector<std::string> dropped_;
+    std::string key_name_;
     bool checks_new_objects_ = false, has_secrets_ = false;
     bool may_end_, may_forget_;
     bool has_defaults_ = false, converts_ = false, converts_to_text_ = false;

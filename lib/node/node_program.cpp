@@ -207,6 +207,7 @@ void node_program::stop() {
     timer_->cancel();
     observer_.reset();
     node_.spaces.program->on_change({});
+    node_.spaces.program->end_secrets();
     write_schema();
 }
 

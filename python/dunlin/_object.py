@@ -331,6 +331,8 @@ class Object(View, metaclass=_ObjectClass):
         if cls.__dictoffset__ and cls.__setattr__ is object.__setattr__:  # a base class has no __slots__
             cls.__setattr__ = _set_known  # type: ignore[method-assign, assignment]
         declared = [(field, form.declaration()) for field, form in cls._forms.items()]
+        if cls._dunlin_key:
+            declared.append((cls._dunlin_key, "key_name"))
         key_words = ["key<sequence>"] if cls._dunlin_key_sequence else _KEY_WORDS[cls._dunlin_key_type]
         words = ["typed", *["erase_wins"] * cls._dunlin_erase_wins, *key_words, *(f"dropped<{one}>" for one in cls._dunlin_dropped)]
         if cls._dunlin_transactional:
@@ -393,18 +395,19 @@ class Object(View, metaclass=_ObjectClass):
 
     def __iter__(self) -> Iterator[tuple[str, Any]]:
         """So dict() takes an object, and FastAPI can return one. Secret fields have the value "(secret)"."""
-        copy: dict[str, Any] = without_secrets(self) if self._dunlin_has_secret else self._dunlin_plain_copy()
+        may_have_secret = self._dunlin_has_secret or _native.has_secrets_of_peers()
+        copy: dict[str, Any] = without_secrets(self) if may_have_secret else self._dunlin_plain_copy()
         return iter(copy.items())
 
     def _dunlin_plain_copy(self) -> dict[str, Any]:
         copy = self._dunlin_table.add_copies(self, self._field, {self._dunlin_key: _own_key(self)} if self._dunlin_key else {})
-        if self._dunlin_has_secret and secrets_wanted.get() is Secrets.LEFT_OUT:
+        if secrets_wanted.get() is Secrets.LEFT_OUT:
             return {name: value for name, value in copy.items() if value is not MARKER}
         return copy
 
     def __repr__(self) -> str:
         try:
-            return f"{type(self).__name__}({', '.join(_shown_field(self, name, value) for name, value in self._dunlin_plain_copy().items())})"
+            return f"{type(self).__name__}({', '.join(_shown_field(self, name, value) for name, value in without_secrets(self).items())})"
         except NotFound:
             return f"<{type(self).__name__} {key(self)!r}, which is gone>"
         except BadType:

@@ -4,6 +4,7 @@ from typing import Any
 
 from ._arguments import SECRET, require_argument
 from ._errors import error
+from ._native import has_secrets_of_peers
 from ._plain import Secrets, plain_with, without_secrets
 
 MARKER = "".join(SECRET)  # a string of its own, so that `is` tells it from the same text of a user
@@ -16,7 +17,7 @@ def plain(value: Any, *, secrets: bool | None = None) -> Any:
     `False` it leaves them out.
     """
     if secrets is None:
-        is_object_without_secrets = getattr(type(value), "_dunlin_has_secret", None) is False
+        is_object_without_secrets = getattr(type(value), "_dunlin_has_secret", None) is False and not has_secrets_of_peers()
         return value._dunlin_plain_copy() if is_object_without_secrets else without_secrets(value)
     require_argument("secrets", secrets, bool, "True or False")
     return plain_with(Secrets.INCLUDED if secrets else Secrets.LEFT_OUT, value)

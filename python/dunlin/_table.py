@@ -109,9 +109,13 @@ class Table(_native.Table):
         except (TypeError, OverflowError, ValueError) as problem:
             raise self.refusal(name, value, problem) from None
 
+    @staticmethod
+    def hides_secrets() -> bool:
+        return secrets_wanted.get() is not Secrets.INCLUDED
+
     def copy_of(self, of: Stored, name: str, state: object) -> Any:
         declared = self._declared[name]
-        if declared.secret and secrets_wanted.get() is not Secrets.INCLUDED:
+        if declared.secret and self.hides_secrets():
             return MARKER
         if declared.convert:
             return plain(getattr(of, name))

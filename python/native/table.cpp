@@ -4,6 +4,7 @@
 #include "bindings.hpp"
 #include "codec.hpp"
 #include <dunlin/crdt/type/description.hpp>
+#include <dunlin/lib/space/core/object/programs.hpp>
 
 namespace dunlin::python {
 
@@ -93,9 +94,15 @@ nb::dict add_copies(table const& t, nb::handle object, nb::handle field, nb::dic
     for (std::size_t at = 0; at < t.columns.size(); ++at) {
         auto const& column = t.columns[at];
         auto const& part = states[at];
+        auto const& member = t.type.form().members[at];
+        if (programs::has_secrets_of_peers() && programs::is_secret_of_peers(t.type.form().name, member.id) &&
+            nb::cast<bool>(t.self.attr("hides_secrets")())) {
+            copy[column.name] = t.marker;
+            continue;
+        }
         nb::object value;
         try {
-            if (column.of) value = copy_of(column, service::letter_of(*t.type.form().members[at].form), part);
+            if (column.of) value = copy_of(column, service::letter_of(*member.form), part);
         } catch (nb::python_error const& e) {
             if (!e.matches(PyExc_Exception)) throw;
         }
@@ -114,6 +121,7 @@ std::vector<std::string> required_fields(table const& t) {
 
 void bind_table(nb::module_& m) {
     bind_class<service::draft>(m, "Values");
+    m.def("has_secrets_of_peers", programs::has_secrets_of_peers);
     nb::class_<table>(m, "Table")
         .def("__init__", make_table)
         .def("row", row_of)

@@ -33,7 +33,7 @@ SECONDS = float(os.environ.get("DUNLIN_CROSSING_SECONDS", "0"))
 FEATURES = ["create", "rename", "swap", "edit", "method", "erase", "recreate", "expire", "child", "move", "cart", "claim"]
 FEATURES += ["stock", "job", "tenant", "erase_by_tool", "break_rule", "fill_cart", "pay", "seat", "reseat", "bulk"]
 FEATURES += ["log_in", "save_session", "cycle_key", "log_out", "early_log_out", "found_circle", "share_circle", "tree"]
-FEATURES += ["write_document", "erase_document"]
+FEATURES += ["write_document", "erase_document", "old_price", "backfill"]
 EVENTS = ["restart", "worker", "kill", "backup", "jsonl", "csv", "shard", "lose_shards", "verify", "purge", "leave"]
 EVENTS += ["replace"]
 VALUES = {"days": [None, 0, 7], "active": [False, True], "title": ["", "null", "Dr"]}
@@ -145,6 +145,11 @@ class Shop:
                     raise ValueError("too little")
                 self.coins -= coins
 
+        class Price(dunlin.Object):
+            cents: int = dunlin.field(was=str)
+            code: str = dunlin.field(default_factory=lambda: os.urandom(4).hex())
+
+        self.Price = node.declare(Price)
         self.User, self.Order, self.Cart, self.Wish = map(node.declare, (User, Order, Cart, Wish))
         self.Seat, self.Purse, self.Circle = map(node.declare, (Seat, Purse, Circle))
         node.declare(DjangoSession)
@@ -181,7 +186,7 @@ class History:
         self.users, self.orders, self.carts, self.wishes, self.claims = {}, {}, {}, {}, {}
         self.tenants, self.seats, self.purses, self.left = {}, {}, {}, 0
         self.sessions, self.logged_out, self.overtaken = {}, [], []
-        self.circles, self.documents, self.erased_documents = {}, {}, {}
+        self.circles, self.documents, self.erased_documents, self.prices = {}, {}, {}, {}
         self.stage, self.folder = "main", next(self.names)
         self.shop = Shop(self.stage, data=self.folder)
         self.tenant()
@@ -212,6 +217,7 @@ class History:
         self.compare_sessions(shop)
         eventually(lambda: shop.read(shop.Circle) == self.circles)
         self.compare_documents(shop)
+        assert shop.read(shop.Price) == self.prices
 
     def compare_documents(self, shop):
         """The editor of an erased document sends its copy again."""
@@ -336,6 +342,22 @@ class History:
         name = self.dice.choice(sorted(self.documents))
         yjs.erase(self.node, name)
         self.erased_documents[name] = self.documents.pop(name)
+
+    def old_price(self):
+        """A script of the last version creates an object."""
+        class Price(dunlin.Object):
+            cents: str
+
+        key, cents = next(self.names), self.dice.randrange(1000)
+        with dunlin.Node(join=self.node.address) as old:
+            old.create(Price, key, cents=str(cents))
+            self.node.reach(old.receipt().token, 30)
+        assert self.node.backfill(self.shop.Price, "code") == 1
+        self.prices[key] = {"cents": cents, "code": self.node.get(self.shop.Price, key).code}
+
+    def backfill(self):
+        self.old_price()
+        self.node.backfill(self.shop.Price, "cents")
 
     def forget(self, key):
         del self.users[key]
@@ -580,6 +602,7 @@ class History:
         files = {f"{next(self.names)}.{suffix}": ("--type=Cart", "--space=tenant")}
         names = ["User", "Order", "Cart", "Wish", *["Seat"] * bool(self.seats), *["Purse"] * bool(self.purses)]
         names += ["DjangoSession"] * bool(self.sessions) + ["DjangoLogOuts"] * bool(self.overtaken)
+        names += ["Price"] * bool(self.prices)
         names += ["Circle"] * bool(self.circles) + ["yjs_document"] * bool(self.documents) + ["yjs_erased"] * bool(self.erased_documents)
         for name in self.dice.sample(names, len(names)):
             space = "users" if (name, self.stage) == ("User", "shards") else "main"
@@ -705,6 +728,11 @@ def test_a_tree_comes_through_the_events():
 def test_yjs_documents_come_through_the_events():
     events = "restart", "jsonl", "csv", "kill", "backup", "purge", "worker", "leave", "replace"
     play(1, list(zip(itertools.cycle(["erase_document", "write_document"]), events)))
+
+
+def test_a_changed_class_comes_through_the_events():
+    events = "jsonl", "kill", "backup", "purge", "csv", "worker", "restart", "leave"
+    play(1, list(zip(itertools.cycle(["old_price", "backfill"]), events)))
 
 
 def test_random_steps():

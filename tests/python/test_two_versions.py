@@ -78,6 +78,12 @@ def test_a_space_that_has_missed_a_release_accepts_the_next():
     assert release("cents: int", "print(node.space('b').get(Plan, 'k').cents)") == "0"
 
 
+def test_a_field_does_not_become_the_key():
+    first_release()
+    assert release("price: dunlin.Key[str]").startswith("refused: Plan.price was stored as a field")
+    assert release("price: dunlin.Key[str]", keywords=", dropped='price'") == release("price: dunlin.Key[str]") == "started"
+
+
 def test_a_renamed_class_does_not_start():
     first_release()
     renamed = PLAN.replace("Plan", "Tariff")
@@ -248,6 +254,20 @@ def test_a_secret_ends_only_when_its_member_restarts_without_it():
         with dunlin.Node(data="b", join=address) as b:
             b.create(shown, token="other")
             eventually(lambda: a.create(shown) and "hidden" in tool("get", address, "Item", "k"))
+
+
+def test_copies_hide_the_secret_of_another_program():
+    secret, shown = versions({"token": (str, field(secret=True))}, {"token": str, "name": str})
+    with dunlin.Node(data="a", listen="127.0.0.1:0") as a, dunlin.Node(data="b", join=a.address) as b:
+        a.create(secret, "k", token="hidden")
+        b.reach(a.receipt().token)
+        item = b.get(shown, "k")
+        eventually(lambda: dunlin.plain(item) == {"token": "(secret)", "name": ""})
+        assert "hidden" not in repr([item, dict(item), dunlin.plain(b.all(shown).page()[0])])
+        assert dunlin.plain(item, secrets=False) == {"name": ""}
+        assert item.token == dunlin.plain(item, secrets=True)["token"] == "hidden"
+    with dunlin.Node(data=":memory:") as other:
+        assert dunlin.plain(other.create(shown, token="open"))["token"] == "open"
 
 
 def test_an_old_program_keeps_the_members_of_elements(pair):

@@ -1,4 +1,4 @@
-// A field whose type has changed would read as empty. So the type is refused, or if that is too late, an alarm says it.
+// A field whose type has changed would read as empty. So the type is refused, also if the other one arrives later.
 #include "cluster_fixture.hpp"
 
 namespace changed_kinds {
@@ -92,7 +92,7 @@ TEST(changed_kinds, are_refused_at_each_use_of_the_type) {
     }
 }
 
-TEST(changed_kinds, raise_the_alarm_when_the_other_kind_arrives_from_a_peer) {
+TEST(changed_kinds, are_refused_when_the_other_kind_arrives_from_a_peer) {
     for (bool by_state : {false, true}) {
         cluster c(2, seed(3302), [](std::size_t, dunlin::options& o) { o.log_budget(64 << 10); });
         use_new(c, 1, 0);
@@ -105,6 +105,23 @@ TEST(changed_kinds, raise_the_alarm_when_the_other_kind_arrives_from_a_peer) {
         ASSERT_SETTLES(c);
         EXPECT_EQ(fields_in_alarms(c, 1), changed) << by_state;
         EXPECT_TRUE(fields_in_alarms(c, 0).empty()) << "declaring a type writes nothing";
+        EXPECT_THROW(use_new(c, 1, 0), boost::system::system_error) << by_state;
+    }
+}
+
+TEST(changed_kinds, are_refused_in_both_programs_if_they_were_written_apart) {
+    cluster c(2, seed(3303));
+    c.partition({0}, {1});
+    c.advance(2min);
+    write_old(c);
+    c.node(1).open_now<after::item>("x")->price = 10.9;
+    c.heal();
+    ASSERT_SETTLES(c);
+    for (int run = 0; run < 2; ++run) {
+        EXPECT_THROW(write_old(c), boost::system::system_error) << run;
+        EXPECT_THROW(use_new(c, 1, 0), boost::system::system_error) << run;
+        for (std::size_t i = 0; i < 2; ++i) c.stop(i), c.restart(i);
+        ASSERT_SETTLES(c);
     }
 }
 

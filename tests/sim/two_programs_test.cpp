@@ -29,6 +29,13 @@ struct bare_wallet {
 };
 DUNLIN_OBJECT_AS("two.wallet", bare_wallet, balance, lines)
 
+struct bare_shelf {
+    dunlin::set<std::int64_t> sizes;
+    dunlin::list<std::int64_t> steps;
+    dunlin::map<std::int64_t, dunlin::map<std::string, dunlin::counter>> stock;
+};
+DUNLIN_OBJECT_AS("two.shelf", bare_shelf, sizes, steps, stock)
+
 struct old_photo {
     std::int64_t width = 0;
 };
@@ -39,7 +46,10 @@ struct photo {
 };
 BOOST_DESCRIBE_STRUCT(photo, (), (width, caption))
 
-inline std::int64_t length_of(std::string const& text) { return std::ssize(text); }
+inline std::int64_t length_of(std::string const& text) {
+    if (text == "?") throw std::invalid_argument("no price");
+    return std::ssize(text);
+}
 
 struct old_lot {
     latest<std::string> title, price;
@@ -110,6 +120,45 @@ TEST(two_programs, a_rule_holds_for_all_while_its_member_runs) {
     EXPECT_NE(overdraw(), "");
     start_again(c, 0);
     EXPECT_EQ(overdraw(), "");
+}
+
+TEST(two_programs, a_rule_holds_for_elements_and_keys) {
+    cluster c(2, seed(11));
+    dunlin::dynamic_type const dated(
+        "two.shelf", {{"sizes", "set<date>"}, {"steps", "list<date>"}, {"stock", "map<date, map<uuid, counter>>"}});
+    dunlin::dynamic_objects(c.node(0).space("main")).open_now(dated, "s");
+    auto const shelf = [&] { return c.node(1).open_now<bare_shelf>("s"); };
+    shelf();
+    c.advance(2s);
+    ASSERT_SETTLES(c);
+    std::string const id = "00000000-0000-0000-0000-000000000001";
+    std::int64_t const day = std::chrono::nanoseconds(24h).count(), noon = day / 2;
+    shelf()->sizes.insert(day), shelf()->steps.push_back(day), shelf()->stock[day][id] += 1;
+    std::vector<std::function<void()>> const wrong{[&] { shelf()->sizes.insert(noon); },
+                                                   [&] {
+                                                       shelf()->sizes = {2 * day, noon};
+                                                   },
+                                                   [&] { shelf()->steps.push_back(noon); },
+                                                   [&] { shelf()->steps.set(0, noon); },
+                                                   [&] {
+                                                       shelf()->steps.insert_all(0, std::vector{day, noon});
+                                                   },
+                                                   [&] { shelf()->stock[noon][id] += 1; },
+                                                   [&] { shelf()->stock[day]["no uuid"] += 1; }};
+    for (auto const& change : wrong) EXPECT_NE(refusal_of(change).find("as long as the program"), std::string::npos);
+    EXPECT_TRUE(shelf()->sizes.size() == 1 && shelf()->sizes.contains(day));
+    EXPECT_TRUE(shelf()->steps.size() == 1 && shelf()->steps.at(0) == day);
+    EXPECT_TRUE(shelf()->stock.size() == 1 && (*shelf()->stock[day]).size() == 1);
+}
+
+TEST(two_programs, a_conversion_that_throws_makes_only_its_field_unreadable) {
+    cluster c(2, seed(12));
+    auto const lot = c.node(1).open_now<new_lot>("k");
+    c.node(0).open_now<old_lot>("k")->price = "?";
+    c.node(0).open_now<old_lot>("k")->title = "bicycle";
+    ASSERT_SETTLES(c);
+    EXPECT_NE(refusal_of([&] { lot->price.value(); }).find("cannot convert"), std::string::npos);
+    EXPECT_EQ(lot->title, "bicycle");
 }
 
 TEST(two_programs, the_old_one_cannot_read_a_replaced_value_but_may_assign_it) {

@@ -128,6 +128,7 @@ void programs::set_peers(std::vector<peer> const& all) {
 void programs::find_demands() {
     auto const own = peers_.empty() ? lines() : own_lines();
     bool has_demands = false, has_secrets = false;
+    std::set<field_name> secrets;
     for (auto& [field, all] : peers_)
         for (auto& one : all) {
             bool const restricts = !one.guard.empty() || one.said->value.is_special() ||
@@ -135,8 +136,23 @@ void programs::find_demands() {
             one.is_demand = one.is_running && restricts && !own.contains(one.line);
             has_demands |= one.is_demand;
             has_secrets |= one.said->is_secret;
+            if (one.said->is_secret && !own.contains(one.line)) secrets.insert(field);
         }
     set_state(has_demands, has_secrets);
+    note_secrets(std::move(secrets));
+}
+
+void programs::note_secrets(std::set<field_name> of_peers) const {
+    std::lock_guard const locked(secrets_mutex_);
+    secrets_of_peers_.erase(this);
+    if (!of_peers.empty()) secrets_of_peers_.emplace(this, std::move(of_peers));
+    has_secrets_of_peers_ = !secrets_of_peers_.empty();
+}
+
+bool programs::is_secret_of_peers(std::string const& type, std::uint32_t id) {
+    if (!has_secrets_of_peers()) return false;
+    std::lock_guard const locked(secrets_mutex_);
+    return std::ranges::any_of(secrets_of_peers_, [&](auto const& one) { return one.second.contains({type, id}); });
 }
 
 std::span<programs::of_peer const> programs::peers_of(std::string_view type, std::uint32_t id) const {

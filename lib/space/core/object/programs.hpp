@@ -23,6 +23,14 @@ public:
         bool is_running;
     };
 
+    programs() = default;
+    ~programs() { end_secrets(); }
+
+    /// For copies of objects, which do not know their node: the secrets that only peers declare, of all nodes of this
+    /// process.
+    static bool has_secrets_of_peers() { return has_secrets_of_peers_.load(std::memory_order_relaxed); }
+    static bool is_secret_of_peers(std::string const& type, std::uint32_t id);
+
     /// `changed` is called on any thread when own() or new_lacks() may have changed. It must only post.
     void on_change(std::function<void()> changed);
 
@@ -33,6 +41,8 @@ public:
     void add(struct_ops const& type, bool is_used);
     lines own() const;
     void set_peers(std::vector<peer> const& all);
+    /// The node has stopped, but may stay in memory.
+    void end_secrets() const { note_secrets({}); }
     /// It rises with each set_peers(), and is 0 before the first.
     std::uint64_t version() const { return version_.load(std::memory_order_relaxed); }
     /// The name of a running peer that has this field. Empty if there is none.
@@ -64,6 +74,10 @@ private:
     };
     using field_name = std::pair<std::string, std::uint32_t>; // the type and the id
 
+    static inline std::mutex secrets_mutex_;
+    static inline auto& secrets_of_peers_ = *new std::map<programs const*, std::set<field_name>>;
+    static inline std::atomic<bool> has_secrets_of_peers_ = false;
+
     std::function<void()> changed_;
     mutable std::mutex mutex_;
     std::atomic<std::uint64_t> version_ = 0;
@@ -77,6 +91,7 @@ private:
     lines own_lines() const;
     field_description const* read(std::string_view text);
     void find_demands();
+    void note_secrets(std::set<field_name> of_peers) const;
     std::span<of_peer const> peers_of(std::string_view type, std::uint32_t id) const;
     of_peer const* running_with(std::string_view type, std::uint32_t id) const;
 };

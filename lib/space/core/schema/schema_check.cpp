@@ -94,6 +94,17 @@ class struct_check {
                !in_.cluster.lack_count(type_.name(), m.name, kind) && std::ranges::none_of(stored_.fields, succeeds_it);
     }
 
+    /// Both are stored, and neither has followed the other. Programs that were apart can cause that.
+    bool are_rivals(struct_ops::member const& m, stored_field const& f) const {
+        auto const is_retyping = [&](std::string const& line) {
+            return line.starts_with("dunlin.was ") && line.ends_with(" " + m.name);
+        };
+        return stored_.find(m.name, m.type->kind()) && !was_dropped(m.name) &&
+               !in_.cluster.lack_count(type_.name(), m.name, m.type->kind()) &&
+               !in_.cluster.lack_count(type_.name(), f.name, f.kind) &&
+               std::ranges::none_of(stored_.own_fields, is_retyping);
+    }
+
     void check_meaning(struct_ops::member const& m, stored_field const& f) {
         if (f.versions.empty() || std::ranges::count(f.versions, words_of(m), &kind_registry::described::text)) return;
         auto const& last = f.versions.back();
@@ -138,7 +149,7 @@ class struct_check {
             !stored_.own_fields.contains(was_line(m.name, kind.back(), f.kind)))
             return refuse(m.name, stored_as + ", and no backfill has converted these values. Until then, keep " +
                                       write_.was(old, f.kind));
-        if (!is_new(m)) return;
+        if (!is_new(m) && !are_rivals(m, f)) return;
         if (auto const at = kind.find('{'); at != kind.npos && f.kind.starts_with(kind.substr(0, at + 1)))
             return refuse(m.name, stored_as +
                                       ", and these elements would be hidden. If only their type was renamed, write " +
@@ -167,6 +178,14 @@ class struct_check {
         }
     }
 
+    void check_key() {
+        for (auto const& f : stored_.fields)
+            if (f.name == type_.key_name() && !is_given_up(f) && !was_dropped(f.name))
+                refuse(f.name, " was stored as a field, and would show the key instead. Give the Key another name. If "
+                               "nobody needs the stored values, add " +
+                                   write_.drop(f.name));
+    }
+
 public:
     struct_check(schema_check const& in, struct_ops const& type, std::vector<hidden_field>& found)
         : in_(in), type_(type), found_(found) {}
@@ -186,6 +205,7 @@ public:
             for (auto const& f : stored_.fields)
                 if (f.name == m.name) f.kind == m.type->kind() ? check_meaning(m, f) : check_other_kind(m, f);
         check_renames();
+        check_key();
     }
 
     void check_name() {

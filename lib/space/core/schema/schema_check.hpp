@@ -1,7 +1,8 @@
 // Schema check: finds what a program would hide or misread of the values that a schema describes. A node refuses such
 // a type, and check_types() reports it before a deployment (docs/guides/changes.md).
 //
-// Only what the schema has never had can be wrong. So a rollback passes, and so does a script with fewer fields.
+// What the schema has had before passes, so a rollback does, and a script with fewer fields. The exception is a name
+// that has two kinds for no declared reason.
 #pragma once
 #include "../../../../crdt/type/hidden_field.hpp"
 #include "../../../../crdt/type/program_structs.hpp"

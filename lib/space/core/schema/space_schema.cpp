@@ -90,7 +90,7 @@ void space_schema::learn_all(object const& o) {
         auto const by = lines_of(o).said_by(l);
         if (types_.kinds().size() != before) added.emplace_back(l, by ? hex_of(table_.id(by.slot()).node) : "");
     }
-    for (auto const& [line, node] : added) warn_of_two_kinds(line, node);
+    for (auto const& [line, node] : added) check_again_for(line, node);
 }
 
 void space_schema::add_lines(std::vector<std::string> const& all) {
@@ -118,7 +118,7 @@ bool space_schema::learn(bytes_view delta, node_id const& by) {
             if (set.ok() && types_.add_line(line) && types_.kinds().size() != before) added.push_back(line);
         }
     }
-    for (auto const line : added) warn_of_two_kinds(line, hex_of(by));
+    for (auto const line : added) check_again_for(line, hex_of(by));
     return true;
 }
 
@@ -230,8 +230,8 @@ void space_schema::end_secrets(struct_ops const& type, std::vector<std::string>&
     }
 }
 
-/// For a line that a peer has added. Both fields are kept.
-void space_schema::warn_of_two_kinds(bytes_view line, std::string const& node) const {
+/// For a line that a peer has added. If it gives one of our fields a second kind, no type counts as checked any more.
+void space_schema::check_again_for(bytes_view line, std::string const& node) {
     schema_line l;
     if (!read_line(line, l) || is_own_field(l.name) || l.type.starts_with("dunlin")) return;
     auto const& kinds = types_.kinds();
@@ -239,12 +239,14 @@ void space_schema::warn_of_two_kinds(bytes_view line, std::string const& node) c
     auto const is_converted = [&](kind_registry::retyping const& r) { return r.name == name; };
     if (std::ranges::any_of(kinds.retypings(l.type), is_converted) || kinds.names(l.type, dropped_line(name))) return;
     auto const* const used = types_.find(l.type);
-    for (auto const& m : used && used->known ? used->ops->members() : std::vector<struct_ops::member>())
-        if (m.name == name && m.type->kind() != l.kind)
-            alarm_("the field " + json_name(name) + " of " + json_name(l.type) + " is " +
-                   json_name(kind_name(m.type->kind())) + " in this program, and " + json_name(kind_name(l.kind)) +
-                   " in that of the node " + node +
-                   ". Each sees only its own values; declare it in the same way in both");
+    if (!used || !used->known) return;
+    auto const own = std::ranges::find(used->ops->members(), name, &struct_ops::member::name);
+    if (own == used->ops->members().end() || own->type->kind() == l.kind) return;
+    alarm_("the field " + json_name(name) + " of " + json_name(l.type) + " is " +
+           json_name(kind_name(own->type->kind())) + " in this program, and " + json_name(kind_name(l.kind)) +
+           " in that of the node " + node + "; declare it in the same way in both");
+    for (auto& [type, known] : admitted_) known.lines = std::min<std::size_t>(known.lines, 1);
+    for (auto const& [type_name, type] : types_) type->accepted = nullptr;
 }
 
 bool space_schema::names_program_types() const {

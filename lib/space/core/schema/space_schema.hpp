@@ -2,7 +2,7 @@
 // the fields of their types.
 //
 // A type of the program must pass schema_check.hpp before the space uses it. Two programs may pass at the same time,
-// and give one name two kinds. An alarm says that.
+// and give one name two kinds. When a node learns of that, it raises an alarm, and checks its types again.
 // Threads  Used only on the executor of the space.
 #pragma once
 #include "../../../../crdt/set.hpp"
@@ -86,7 +86,7 @@ private:
                          bool is_needed, std::vector<std::string>& to) const;
     void end_secrets(struct_ops const& type, std::vector<std::string>& to) const;
     bool may_end_secret(struct_ops const& type, std::uint32_t id) const;
-    void warn_of_two_kinds(bytes_view line, std::string const& node) const;
+    void check_again_for(bytes_view line, std::string const& node);
 };
 
 } // namespace dunlin
