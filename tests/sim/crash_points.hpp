@@ -104,7 +104,7 @@ struct finding {
 
     void bad(int& kind, std::string const& what) {
         ++kind;
-        if (first.empty()) first = what;
+        if (first.empty() || (&kind == &broken && broken == 1)) first = what;
     }
     bool clean() const { return !lost && !broken; }
     int points() const { return looked + reopened + again + faults + reunited; }
@@ -151,8 +151,9 @@ struct file_reader final : dunlin::store_sink {
 };
 
 /// Checks the file. Returns a description of the first problem, or an empty string.
-inline std::string look_at(dunlin::store_file& file, file_reader& sink, char const* vfs) {
+inline std::string look_at(dunlin::store_file& file, file_reader& sink, char const* vfs, bool are_commits_synced) {
     dunlin::store_options o;
+    o.forget_power_loss = !are_commits_synced;
     o.path = "node.db";
     o.vfs = vfs;
     o.log_budget_bytes = 32 << 10;
@@ -211,7 +212,8 @@ class cutter {
         disk.load(image);
         dunlin::store_file file;
         file_reader sink;
-        if (auto wrong = look_at(file, sink, disk.vfs_name()); !wrong.empty()) return found_.bad(found_.broken, wrong);
+        if (auto wrong = look_at(file, sink, disk.vfs_name(), are_commits_synced); !wrong.empty())
+            return found_.bad(found_.broken, wrong);
         auto last = sink.last_of(run_.writer[1]);
         auto& numbers = run_.number[1];
         check_numbers(int(std::upper_bound(numbers.begin(), numbers.end(), last) - numbers.begin()) - 1, "in the file");
@@ -320,6 +322,8 @@ class cutter {
     }
 
 public:
+    bool are_commits_synced = true; // only then can a node tell a power cut from a flipped bit
+
     cutter(recorded_run const& run, finding& found, int reopen_every)
         : run_(run), found_(found), chance_(run.seed, "cuts"), reopen_every_(reopen_every) {}
 

@@ -64,7 +64,9 @@ TEST(heavy_crash_points, find_losses_if_commits_are_not_synced) {
     recorded_run run(64, 1);
     auto wal = of_the_wal(run);
     ASSERT_NE(wal, sim::disk_model::none);
-    cutter(run, found, 0).cut_everywhere(without_syncs_of_commits(run, wal), true, 3);
+    cutter cuts(run, found, 0);
+    cuts.are_commits_synced = false;
+    cuts.cut_everywhere(without_syncs_of_commits(run, wal), true, 3);
     EXPECT_GT(found.lost, 100) << found.text() << ": a check that cannot fail shows nothing";
     EXPECT_EQ(found.broken, 0) << found.text() << ": synchronous=NORMAL loses, and breaks nothing";
     report(found);

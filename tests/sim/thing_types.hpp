@@ -127,6 +127,7 @@ DUNLIN_OBJECT(last_word, said)
 // The second build of the service. Its structs lack some fields of those in `one`, and have some new ones.
 namespace two {
 struct item {
+    static constexpr dunlin::dropped_names dropped{"uses, glow"};
     dunlin::latest<std::string> label;
     dunlin::set<std::string> tags;
     dunlin::flag bound;
@@ -135,6 +136,8 @@ struct item {
 DUNLIN_OBJECT_AS("item", item, label, tags, bound, weight)
 
 struct thing {
+    static constexpr dunlin::dropped_names dropped{
+        "shelves, flags, highs, ever, draft, marked, marked_by, tickets, typing, pointers, best.uses, best.glow"};
     dunlin::map<std::string, item> items;
     dunlin::latest<std::string> name;
     dunlin::counter score;
@@ -152,6 +155,7 @@ struct thing {
 DUNLIN_OBJECT_AS("thing", thing, items, name, score, on, tags, bag, deep, more, numbers, best, where, ways, desk)
 
 struct session { // an older version of `stay`, without a deadline
+    static constexpr dunlin::dropped_names dropped{"expires, seat, tags"};
     dunlin::latest<std::string> label;
     dunlin::counter uses;
     dunlin::flag bound;

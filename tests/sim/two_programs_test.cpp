@@ -124,6 +124,7 @@ TEST(two_programs, a_rule_holds_for_all_while_its_member_runs) {
 
 TEST(two_programs, a_rule_holds_for_elements_and_keys) {
     cluster c(2, seed(11));
+    c.advance(2s);
     dunlin::dynamic_type const dated(
         "two.shelf", {{"sizes", "set<date>"}, {"steps", "list<date>"}, {"stock", "map<date, map<uuid, counter>>"}});
     dunlin::dynamic_objects(c.node(0).space("main")).open_now(dated, "s");
@@ -153,6 +154,7 @@ TEST(two_programs, a_rule_holds_for_elements_and_keys) {
 
 TEST(two_programs, a_conversion_that_throws_makes_only_its_field_unreadable) {
     cluster c(2, seed(12));
+    c.advance(2s);
     auto const lot = c.node(1).open_now<new_lot>("k");
     c.node(0).open_now<old_lot>("k")->price = "?";
     c.node(0).open_now<old_lot>("k")->title = "bicycle";
