@@ -28,6 +28,8 @@ from ._plain import Marked
 T_co = TypeVar("T_co", covariant=True)
 AnyKey: TypeAlias = str | int | UUID
 _NO_KEYS = (str, bytes, type)  # slips in place of several keys
+_PLAIN_SOURCES = frozenset((list, tuple, map))
+_ONLY_STRINGS = frozenset((str,))
 
 
 class Later:
@@ -192,16 +194,17 @@ def _key_of_class(cls: Any, name: str, key: str, home: Any, space: str | None) -
 
 def keys_for(cls: Any, given: Iterable[Any], space: str) -> list[str]:
     """`key_for` of each element. A query gives the keys of its rows."""
-    if isinstance(given, _NO_KEYS):
-        raise TypeError(f"this call takes a class, and then several keys, and got {shown(given)}; put one key in a list")
-    if source := getattr(given, "_dunlin_source", None):
-        _key_of_class(cls, source.cls._name, "...", source.space, space)
-        return [one if isinstance(one, str) else one.key for one in given]
+    if type(given) not in _PLAIN_SOURCES:
+        if isinstance(given, _NO_KEYS):
+            raise TypeError(f"this call takes a class, and then several keys, and got {shown(given)}; put one key in a list")
+        if source := getattr(given, "_dunlin_source", None):
+            _key_of_class(cls, source.cls._name, "...", source.space, space)
+            return [one if isinstance(one, str) else one.key for one in given]
     keys = list(read_once(given))
     kinds = set(map(type, keys))
-    if kinds == {refs_to(cls)} and space == MAIN:
+    if kinds == _ONLY_STRINGS and cls._dunlin_key_type is str and "".join(keys).isascii():
         return keys
-    if kinds == {str} == {cls._dunlin_key_type} and all(map(str.isascii, keys)):
+    if kinds == {refs_to(cls)} and space == MAIN:
         return keys
     return [key_for(cls, one, space) for one in keys]
 

@@ -123,8 +123,11 @@ nb::object key_of(any_field const& f) {
 }
 
 nb::object read_count(any_field const& f, field_form::member const* inside) {
-    auto const [value, name] =
-        f.read([&](dynamic_field const& d) { return std::pair(d.view<counter>(inside).value(), d.identity(inside)); });
+    auto const [value, name] = f.read([&](dynamic_field const& d) {
+        auto const count = d.view<counter>(inside).value();
+        if (inside && !count) d.require_not_gone();
+        return std::pair(count, d.identity(inside));
+    });
     return make_count(value, name);
 }
 
@@ -207,11 +210,7 @@ PyObject* get_counter(PyObject* self, PyObject* instance, PyObject*) {
         auto const object = field_slot.get(instance);
         auto const* const member = member_of<counter_member>(self);
         if (auto const* const f = as_field(object)) {
-            auto const make = [&](bool&) {
-                auto count = read_count(*f, member);
-                if (!PyObject_IsTrue(count.ptr())) require_not_gone(instance);
-                return count;
-            };
+            auto const make = [&](bool&) { return read_count(*f, member); };
             return read_once(*f, member, field_with(object, member) ? 1 : 0, make).release().ptr();
         }
         return object.attr("member")(member->name).attr("count")().release().ptr();
