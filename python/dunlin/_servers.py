@@ -1,6 +1,6 @@
-"""Servers: finds out whether the gunicorn or uvicorn above this worker keeps running.
+"""Servers: finds out whether the gunicorn, uvicorn or Granian above this worker keeps running.
 
-Both send their workers SIGTERM at a reload as well as at a shutdown, and tell them nothing else. These signs differ:
+All send their workers SIGTERM at a reload as well as at a shutdown, and tell them nothing else. These signs differ:
 
     other workers     At a reload, the new workers are forked before the old ones get SIGTERM. A server that has too
                       many workers keeps the others. At a shutdown, all get SIGTERM.
@@ -41,6 +41,11 @@ def _uvicorn_config() -> object:
     return config if isinstance(config, getattr(sys.modules.get("uvicorn"), "Config", ())) else None
 
 
+def _is_under_granian() -> bool:
+    """False if its workers are threads."""
+    return multiprocessing.current_process().name == "granian-worker"
+
+
 def had_early_sigterm() -> bool:
     """uvicorn handles signals before it imports the program, and then starts the program in any case."""
     server = getattr(signal.getsignal(signal.SIGTERM), "__self__", None)
@@ -55,11 +60,11 @@ def note_recycling() -> None:
 
 def is_worker() -> bool:
     """True if a server replaces this process when it ends."""
-    return _is_recycled or is_under_gunicorn() or _uvicorn_config() is not None
+    return _is_recycled or is_under_gunicorn() or _is_under_granian() or _uvicorn_config() is not None
 
 
 def is_server() -> bool:
-    """True in a process of gunicorn, uvicorn or uWSGI. Other servers show by their first request (_gate.py)."""
+    """True in a process of gunicorn, uvicorn, Granian or uWSGI. Other servers show by their first request (_gate.py)."""
     handler = getattr(signal.getsignal(signal.SIGTERM), "__self__", None)
     is_uvicorn = isinstance(handler, getattr(sys.modules.get("uvicorn"), "Server", ()))
     return is_worker() or is_uvicorn or "uwsgi" in sys.modules

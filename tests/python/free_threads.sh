@@ -10,7 +10,7 @@ if ! python=$(free_python); then
     return
 fi
 mkdir -p build/free_threads
-{ grep -vE '^(orjson|mypy)=' tests/python/requirements.txt && echo granian==3.0.0; } >$wanted # orjson needs the GIL
+grep -vE '^(orjson|mypy)=' tests/python/requirements.txt >$wanted # orjson needs the GIL
 
 built quick dunlin python_peer
 install_test_packages "$python"

@@ -75,6 +75,8 @@ SERVERS = {
     "gunicorn with uvicorn": (f"{GUNICORN} site_:asgi -w 2 -k uvicorn.workers.UvicornWorker", 2),
     "gunicorn with idle workers": (f"{LAZY_GUNICORN} site_:wsgi -w 2", 1),
     "gunicorn as a script": (f"script_of_{GUNICORN} site_:wsgi", 1),  # `-m gunicorn` cannot execute itself again
+    "granian with idle workers": ("granian --interface wsgi --port {port} site_:wsgi", 1),
+    "granian": ("granian --interface asgi --port {port} --workers 2 site_:asgi", 2),
 }
 
 
@@ -174,7 +176,7 @@ def test_the_vote_moves_while_a_stream_keeps_the_server_from_stopping(machine, n
     assert peer.open(Till, "a").sales == events
 
 
-@pytest.mark.parametrize("name", ["gunicorn with idle workers", "gunicorn with reuse_port"])
+@pytest.mark.parametrize("name", ["gunicorn with idle workers", "gunicorn with reuse_port", "granian with idle workers", "granian"])
 def test_a_machine_leaves_although_a_sign_is_missing(machine, name):
     machine.serve(name)
     peer = machine.peer()
@@ -346,6 +348,15 @@ def test_a_reload_of_the_only_machine_waits_for_no_successor(machine):
     assert time.monotonic() < began + 15
     eventually(workers)
     assert [file.name for file in Path("state").glob("*.db")] == ["0.db"]
+
+
+def test_a_reload_of_granian_is_no_leave(machine):
+    machine.serve("granian with idle workers")
+    peer, old = machine.peer(), workers()
+    before = members(peer)
+    machine.process.send_signal(signal.SIGHUP)
+    eventually(lambda: have_ended(old))
+    assert members(peer) == before and Path("state/0.db").exists()
 
 
 def test_a_machine_with_one_worker_less_goes_on_and_leaves_at_its_end(machine):
