@@ -50,12 +50,16 @@ int voter_choice::risk_of(node_id const& n, bool is_seated, instant now) const {
 }
 
 std::size_t voter_choice::seats(node_set const& present, std::vector<node_id> const& pool) const {
-    node_set proven; // one of each disk
-    for (auto const& n : pool)
-        if (!roster_.on_probation.contains(n) &&
-            std::ranges::none_of(proven, [&](node_id const& other) { return roster_.share_disk(n, other); }))
-            proven.insert(n);
+    node_set disks, proven; // one node of each
+    auto const add = [this](node_set& to, node_id const& n) {
+        if (std::ranges::none_of(to, [&](node_id const& other) { return roster_.share_disk(n, other); })) to.insert(n);
+    };
+    for (auto const& n : pool) {
+        add(disks, n);
+        if (!roster_.on_probation.contains(n)) add(proven, n);
+    }
     auto const most = std::min(roster_.voters, std::max(proven.size(), present.size() | 1));
+    if (proven.size() != 1 && disks.size() >= 3) return std::max(most, std::min<std::size_t>(roster_.voters, 3));
     return roster_.has_disposable && present.size() == 1 && most == 2 && roster_.voters != 2 ? 1 : most;
 }
 
@@ -97,6 +101,9 @@ node_set voter_choice::wanted(node_set const& present, instant now) {
         chosen.insert(best);
         std::erase_if(pool, [&](node_id const& n) { return roster_.share_disk(n, best); });
     }
+    auto const is_proven = [&](node_id const& n) { return !roster_.on_probation.contains(n) && is_fresh(n, now); };
+    if (roster_.has_disposable && roster_.voters != 2 && chosen.size() == 2 && std::ranges::any_of(chosen, is_proven))
+        std::erase_if(chosen, [this](node_id const& n) { return roster_.on_probation.contains(n); });
     // A change cannot be taken back. A node may have died just before a voter began to go, so only later answers count.
     auto since = instant::min();
     for (auto const& n : present) {

@@ -326,9 +326,7 @@ TEST(disposable_voters, go_from_one_to_three_but_not_to_two) {
     EXPECT_EQ(figures(c, 0).voters, std::vector{c.node(0).id()});
     c.start(1);
     c.advance(10s);
-    EXPECT_EQ(figures(c, 0).voters.size(), 1U);
-    c.advance(30s);
-    EXPECT_EQ(figures(c, 0).voters.size(), 3U);
+    EXPECT_EQ(figures(c, 0).voters.size(), 3U) << "the two proven ones can decide without the newcomer";
 }
 
 TEST(disposable_voters, prefer_a_proven_member_to_a_newcomer) {
@@ -347,6 +345,17 @@ TEST(disposable_voters, prefer_a_proven_member_to_a_newcomer) {
     c.advance(10s);
     EXPECT_TRUE(votes(c, spare));
     EXPECT_FALSE(votes(c, fresh));
+}
+
+TEST(disposable_voters, do_not_make_the_last_old_machine_depend_on_one_newcomer) {
+    rollouts c(seed(12), 3);
+    c.found();
+    auto const fresh = c.start(1).front();
+    c.retire({0});
+    c.retire({1});
+    c.advance(4s);
+    c.lose(fresh);
+    c.expect_decisions(2);
 }
 
 TEST(disposable_voters, are_three_again_when_the_successor_of_an_evicted_one_is_there) {
