@@ -285,14 +285,14 @@ call_start<nothing> space::ending(std::optional<drop_options> drop) const {
         s.when_started([s, drop, answer = posted_to(s.executor(), done)](boost::system::error_code failed) {
             auto node = s.node_.lock();
             if (failed || !node) return answer(failed ? failed : node_errc::stopped);
-            bool const ends_commits =
-                drop && !drop->copies_left() && s.body_->types().registry.has_transactional_lines();
-            boost::asio::post(node->context.executor, [weak = s.node_, body = s.body_, drop, ends_commits, answer] {
+            transacting::dropped_copy const known{s.body_->types().registry.has_transactional_lines(),
+                                                  s.body_->synced()};
+            boost::asio::post(node->context.executor, [weak = s.node_, body = s.body_, drop, known, answer] {
                 auto alive = weak.lock();
                 if (!alive) return answer(node_errc::stopped);
                 if (!drop) return alive->spaces.end(body, drop, answer);
-                if (!ends_commits) return alive->keeper.drop(body, *drop, answer);
-                alive->context.tasks.spawn(transacting::drop_with_commits(weak, body, *drop), answer);
+                if (drop->copies_left()) return alive->keeper.drop(body, *drop, answer);
+                alive->context.tasks.spawn(transacting::drop_for_good(weak, body, *drop, known), answer);
             });
         });
     });

@@ -160,7 +160,7 @@ public:
     }
     ///@{
     /// Like close(), but deletes this node's copy, once another node has confirmed that it has everything. If none
-    /// does, it fails with last_copy, and the space goes on.
+    /// does, it fails with last_copy, and the space goes on. To delete the space itself, see drop_options.
     template <class Token = default_token>
     requires(!std::is_convertible_v<Token, drop_options>) auto drop(Token&& token = Token()) const {
         return drop(drop_options(), std::forward<Token>(token));

@@ -432,8 +432,14 @@ spaces    kept_copy_goes_under_the_program       sim_tests   kept_spaces.go_only
 spaces    kept_copy_relies_on_a_witness_that_asks sim_tests   kept_spaces.stay_if_a_witness*
 spaces    kept_copy_stays_kept_when_opened       sim_tests   kept_spaces.stay_if*
 spaces    kept_copies_go_with_the_first_drop     sim_tests   kept_spaces.go_with_the_last*
-spaces    kept_copies_outlive_two_drops_at_once  sim_tests   kept_spaces.go_if_two*
-spaces    kept_drop_is_forgotten_too_soon        sim_tests   kept_spaces.go_at_members*
+spaces    kept_later_space_is_deleted            sim_tests   kept_spaces.go_for_good*
+spaces    kept_estate_is_forgotten               sim_tests   kept_spaces.come_to_an_heir*
+spaces    kept_commits_reach_a_later_space       sim_tests   transactions.of_a_deleted_space*
+spaces    archive_skips_commits_of_absent_holders sim_tests  an_archive.keeps_the_transactions_of_a_space*
+spaces    archive_skips_commits_of_a_lost_space  sim_tests   an_archive.keeps_the_transactions_of_a_lost*
+spaces    archive_begins_in_a_mount_point        sim_tests   an_archive.confirms_nothing_while*
+spaces    newcomer_is_one_of_two_voters          sim_tests   disposable_voters.do_not_make*
+spaces    kept_drop_is_forgotten_too_soon        sim_tests   kept_spaces.go_at_a_member*
 spaces    kept_copy_joins_a_later_space          sim_tests   kept_spaces.go_at_members*
 spaces    kept_dropped_copy_holds_up_a_removal   sim_tests   kept_spaces.that_were*
 transact  call_of_node_commits_alone             sim_tests   a_write_of_the_node.*

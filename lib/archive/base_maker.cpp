@@ -109,6 +109,7 @@ bool base_maker::is_whole(std::string const& space) const {
         !node.context.state.is(repair_stage::none))
         return false;
     if (!node.members.links()) return true;
+    if (node.members.links()->lines.directory().is_dropped(node.file.id(), space)) return false;
     if (auto const shard = read_shard_name(space); parts_.shard_count(space)) {
         // After a restore, no program may have named the space yet.
         auto const& records = node.members.catalog().of(shard->first);

@@ -7,8 +7,9 @@ namespace dunlin::archiving {
 struct archive_entry {         // in the roster's space, with the key "archive"
     set<std::uint64_t> claims; // the ids of the generations that the cluster has tried to begin
     flag has_succeeded;
+    set<std::uint64_t> places; // the hashes of the addresses at which it has
 };
-DUNLIN_OBJECT_AS("dunlin.archive", archive_entry, claims, has_succeeded)
+DUNLIN_OBJECT_AS("dunlin.archive", archive_entry, claims, has_succeeded, places)
 
 namespace {
 std::string service_text(std::set<std::string> const& service) {
@@ -19,6 +20,8 @@ std::string advice_to_take(mark const& other) {
     return "set DUNLIN_ARCHIVE_TAKE_OVER=" + std::to_string(other.generation);
 }
 } // namespace
+
+std::uint64_t hash_of_address(std::string address) { return hash64(address.erase(address.find_last_not_of('/') + 1)); }
 
 std::set<std::string> service_of(std::vector<std::string> const& join) {
     bool const has_name = std::ranges::any_of(join, is_name);
@@ -47,6 +50,8 @@ std::map<std::string, std::uint32_t> archive_parts::shard_copies() const {
     return all;
 }
 
+std::uint64_t generation::place() const { return hash_of_address(parts_.node.context.settings.archive()); }
+
 mark generation::described(mark m) const {
     auto const& view = parts_.node.members.view();
     m.service = service_of(parts_.node.context.settings.join());
@@ -68,8 +73,8 @@ bool generation::is_behind(peer_status const& peer) const {
 // ---- the roster
 
 awaitable<generation::claims> generation::read_claims() {
-    auto const copy = [](archive_entry const& e) {
-        return claims{{e.claims.begin(), e.claims.end()}, e.has_succeeded.value()};
+    auto const copy = [here = place()](archive_entry const& e) {
+        return claims{{e.claims.begin(), e.claims.end()}, e.has_succeeded.value(), e.places.contains(here)};
     };
     auto const read = [&](auto done) { read_all<archive_entry>(parts_.node.spaces.at("dunlin"), copy, done); };
     auto found = co_await parts_.tasks.call<error_and<std::map<std::string, claims>>>(read);
@@ -84,9 +89,9 @@ awaitable<bool> generation::has_had_one() {
 
 awaitable<void> generation::save_claim(std::uint64_t id, bool has_succeeded) {
     auto const roster = parts_.node.spaces.at("dunlin");
-    auto const add = [=](ref<archive_entry> const& e) {
+    auto const add = [=, here = place()](ref<archive_entry> const& e) {
         e->claims.insert(id);
-        if (has_succeeded) e->has_succeeded = true;
+        if (has_succeeded) e->has_succeeded = true, e->places.insert(here);
         roster->turns().try_seal();
     };
     auto const write = [&](auto done) { change_object<archive_entry>(roster, "archive", add, done); };
@@ -152,6 +157,10 @@ awaitable<void> generation::refresh() {
     auto const own = co_await read_claims();
     auto const has_it = [&](auto const& peer) { return peer.second.generation_id == newest->id; };
     bool const is_ours = newest && (own.ids.contains(newest->id) || std::ranges::any_of(parts_.peers.all(), has_it));
+    // A new generation there would confirm changes that the mount hides when it is back.
+    if (!newest && own.has_used_place && parts_.node.context.settings.archive().starts_with("file:"))
+        throw failure("its folder has become empty, so nothing is archived; mount it again. If its files are lost for "
+                      "good, name another folder");
     if (!is_ours) {
         if (reading > last_applied_) own_.reset();
         if (!may_begin(newest)) {
@@ -167,7 +176,7 @@ awaitable<void> generation::refresh() {
         newest = co_await claim(newest);
         if (!newest) throw failure("another node has just begun to use it");
     }
-    if (!own.has_succeeded && parts_.node.members.is_founded() && !parts_.node.context.state.has_ended())
+    if (!own.has_used_place && parts_.node.members.is_founded() && !parts_.node.context.state.has_ended())
         co_await save_claim(newest->id, true);
     auto const is_ahead = [this](auto const& peer) { return is_behind(peer.second); };
     bool const may_have_new_base =

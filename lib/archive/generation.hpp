@@ -71,6 +71,7 @@ private:
     struct claims {
         std::set<std::uint64_t> ids;
         bool has_succeeded = false;
+        bool has_used_place = false; // at the address that this node has
     };
     archive_parts const parts_;
     std::uint64_t id_ = 0, last_mark_ = 0, last_reading_ = 0, last_applied_ = 0;
@@ -79,6 +80,7 @@ private:
     std::string refusal_;
     nanoseconds listed_at_{};
 
+    std::uint64_t place() const;
     mark described(mark m) const;
     bool is_asked_to_take(mark const& other) const;
     bool may_begin(std::optional<mark> const& newest) const;
@@ -90,6 +92,8 @@ private:
     awaitable<std::optional<manifest>> read_base(std::uint64_t of_generation);
 };
 
+/// Of an archive. A slash at its end does not count.
+std::uint64_t hash_of_address(std::string address);
 /// The addresses that name a service: the host names in `join`, or else its addresses that are not loopback.
 std::set<std::string> service_of(std::vector<std::string> const& join);
 bool is_same_service(std::set<std::string> const& a, std::set<std::string> const& b);

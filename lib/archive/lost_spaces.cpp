@@ -1,4 +1,6 @@
 #include "lost_spaces.hpp"
+#include "../decide/space_values.hpp"
+#include "restore_plan.hpp"
 
 namespace dunlin::archiving {
 
@@ -48,8 +50,8 @@ private:
     manifest& made_;
     std::map<std::string, std::vector<extent>> drops_;
     std::map<std::pair<std::string, writer_id>, std::set<std::string>> segments_; // of each space and writer
-    std::set<std::string> lost_;
-    encoder portions_; // of the next segment
+    std::set<std::string> lost_, of_decisions_;                                   // spaces, and segments
+    encoder portions_;                                                            // of the next segment
     milliseconds earliest_ = milliseconds::max();
 
     /// A lost shard holds up the base instead (base_maker::require_all_shards).
@@ -67,6 +69,7 @@ private:
             auto const name = log.next_name();
             auto const all = co_await next_portions(log);
             for (auto const& part : all) {
+                if (part.space == deciding::space_name) of_decisions_.insert(name);
                 if (!is_missing(part.space, part.shards)) continue;
                 if (part.dropped) drops_[part.space].push_back(*part.dropped);
                 for (auto const& one : part.entries) segments_[{part.space, one.writer}].insert(name);
@@ -87,6 +90,18 @@ private:
         }
     }
 
+    /// The new base of the decisions no longer has them.
+    void add_commits(std::vector<portion>& all) const {
+        std::vector<portion> commits;
+        auto const take = [&](std::uint64_t, deciding::common_entry const& e) {
+            if (lost_.contains(e.space) && !e.is_end()) commits.push_back({e.space, 0, {series_of(e)}});
+        };
+        for (auto const& part : all)
+            if (part.space == deciding::space_name)
+                for (auto const& one : part.entries) each_commit(one, take);
+        std::ranges::move(commits, std::back_inserter(all));
+    }
+
     /// A base that has failed may have copied the same portions already.
     awaitable<void> copy_entries() {
         std::set<std::string> names;
@@ -95,10 +110,12 @@ private:
             lost_.insert(of.first);
             names.insert(segments.begin(), segments.end());
         }
+        if (!lost_.empty()) names.insert(of_decisions_.begin(), of_decisions_.end());
         std::vector<std::string> const in_order(names.begin(), names.end());
         std::set<std::uint64_t> copied;
         for (archive_files::reader log(files_, in_order); log.has_more();) {
             auto all = co_await next_portions(log);
+            add_commits(all);
             for (auto& part : all) {
                 if (!lost_.contains(part.space)) continue;
                 std::erase_if(part.entries, [&](series const& one) { return is_dropped(part.space, one.writer); });

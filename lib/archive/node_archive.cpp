@@ -33,8 +33,6 @@ std::function<std::vector<cluster_key>()> key_reader_of(node_context const& node
         }
     };
 }
-
-std::uint64_t hash_of_address(std::string address) { return hash64(address.erase(address.find_last_not_of('/') + 1)); }
 } // namespace
 
 node_archive::node_archive(node_parts node)

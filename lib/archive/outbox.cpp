@@ -97,8 +97,8 @@ awaitable<void> outbox::upload(parcels some) {
         name.earliest = std::max(std::min(name.earliest, one->earliest), 0ms);
     }
     co_await parts_.files.create(name.text(), segment::bytes(previous_, portions));
-    previous_ = name.text();
     bool const counts = co_await generation_.is_newest(under.number);
+    previous_ = name.text(); // not before, because the segment may have gone into an empty mount point
     if (rare_path<"archive: a mark has overtaken a segment">(!counts)) co_return void(next_segment_ = {});
     for (auto const& one : some) one->at = kept_parcel::stage::archived;
     on_segment(weight_of(portions.size()));

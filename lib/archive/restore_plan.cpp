@@ -34,6 +34,13 @@ template <class F> void each_batch(entry_body const& body, F f) {
     });
 }
 
+template <class F> void each_common_entry(entry_body const& body, F const& f) {
+    each_batch(body, [&](std::uint64_t position, bytes_view bytes) {
+        auto const batch = deciding::commit_batch::read(bytes).value_or(deciding::commit_batch());
+        for (auto const& e : batch.entries) f(position, e);
+    });
+}
+
 bool is_dropped_in(restore_plan::space const& s, writer_id const& w) {
     return std::ranges::any_of(s.dropped, [&](extent const& gone) { return gone.has(w, 1); });
 }
@@ -58,6 +65,18 @@ void add_followers_to_drops(restore_plan::space& s, spool const& from) {
 }
 } // namespace
 
+void each_commit(series const& decisions, std::function<void(std::uint64_t, deciding::common_entry const&)> const& f) {
+    entry_body body;
+    for (series_cursor at(decisions); at.next();)
+        if (body.read(at.entry().body)) each_common_entry(body, f);
+}
+
+series series_of(deciding::common_entry const& e) {
+    series one{e.writer, e.number, e.stamp, 0, 0, {}};
+    one.add(e.body);
+    return one;
+}
+
 restore_plan::restore_plan(manifest const& base, milliseconds at, std::shared_ptr<spool> to)
     : at_(at), spool_(std::move(to)) {
     for (auto const& [name, one] : base.spaces) spaces_[name].base = one;
@@ -68,6 +87,10 @@ void restore_plan::add(portion const& part) {
     for (auto const& one : part.entries) {
         if (hybrid_clock::time_of(one.first_stamp) > at_) continue;
         spaces_[part.space].entries[one.writer].push_back(spool_->add(one));
+        if (is_common(one.writer)) { // of a lost space (lost_spaces.hpp)
+            auto& last = spaces_[part.space].commits[one.writer][0];
+            last = std::max(last, one.last());
+        }
         auto& told = counts_[part.space][one.writer];
         told.copies = std::max(told.copies, part.copies);
         if (part.shards) told.shards = part.shards;
@@ -122,24 +145,42 @@ extent restore_plan::rehearse(std::string const& name, std::function<void(entry_
     return extent::of(known);
 }
 
-/// Gives the spaces the entries of the commits that follow the base of the decisions. Returns the last position.
+void restore_plan::take_commit(std::uint64_t position, deciding::common_entry const& e) {
+    auto& s = spaces_[e.space];
+    if (e.is_end() && !s.dropped.empty()) { // no holder may have had an entry of this writer when it deleted the space
+        s.entries.erase(e.writer);
+        s.commits.erase(e.writer);
+    }
+    if (e.is_end() || is_dropped_in(s, e.writer)) return;
+    s.entries[e.writer].push_back(spool_->add(series_of(e)));
+    auto& last = s.commits[e.writer][position];
+    last = std::max(last, e.number);
+}
+
+/// They count as the position 0. A space that has neither a base nor entries was dropped.
+void restore_plan::gather_earlier_commits(space_base const& of_decisions) {
+    auto const take = [&](std::uint64_t position, deciding::common_entry const& e) {
+        auto const found = spaces_.find(e.space);
+        if (position > of_decisions.position || found == spaces_.end()) return;
+        auto const& s = found->second;
+        if (s.base ? !s.base->has.has(e.writer, e.number) : !s.entries.empty()) take_commit(0, e);
+    };
+    for (auto const& [w, places] : spaces_.at(deciding::space_name).entries)
+        for (auto const& place : places)
+            if (of_decisions.has.has(w, place.first)) each_commit(spool_->read(place), take);
+}
+
+/// Gives the spaces the entries of the commits that their bases lack. Returns the last position.
 std::uint64_t restore_plan::gather_commits() {
     if (!spaces_.contains(deciding::space_name)) return 0;
     auto const& decisions = spaces_.at(deciding::space_name);
     auto last = decisions.base ? decisions.base->position : 0;
-    auto const take = [&](std::uint64_t position, bytes_view bytes) {
+    if (decisions.base) gather_earlier_commits(*decisions.base);
+    auto const take = [&](std::uint64_t position, deciding::common_entry const& e) {
         last = std::max(last, position);
-        auto const batch = deciding::commit_batch::read(bytes).value_or(deciding::commit_batch());
-        for (auto const& e : batch.entries) {
-            auto& s = spaces_[e.space];
-            if (is_dropped_in(s, e.writer)) continue;
-            series one{e.writer, e.number, e.stamp, 0, 0, {}};
-            one.add(e.body);
-            s.entries[e.writer].push_back(spool_->add(one));
-            s.commits[e.writer][position] = e.number;
-        }
+        take_commit(position, e);
     };
-    rehearse(deciding::space_name, [&](entry_body const& body) { each_batch(body, take); });
+    rehearse(deciding::space_name, [&](entry_body const& body) { each_common_entry(body, take); });
     return last;
 }
 
@@ -152,7 +193,7 @@ bool restore_plan::settle() {
         auto const reached = rehearse(name);
         for (auto const& [w, commits] : s.commits)
             for (auto const& [position, number] : commits)
-                if (!reached.has(w, number)) cut = std::min(cut, position);
+                if (position && !reached.has(w, number)) cut = std::min(cut, position);
     }
     cut_ = cut;
     std::erase_if(spaces_, [](auto const& one) { return !one.second.base && one.second.entries.empty(); });

@@ -3,10 +3,18 @@
 // A space gets its entries up to the chosen time. The entries of transactions come from the decisions instead, which
 // have each commit whole. If some space cannot apply its part of a commit, because a cause of it is not archived, the
 // plan cuts all spaces and the decisions before that commit.
+//
+// If the holders of a space were away, its base is older than that of the decisions. It then gets the commits in
+// between from the segments that the manifest keeps for it. No cut lies before the base of the decisions.
 #pragma once
+#include "../decide/commit.hpp"
 #include "replay_order.hpp"
 
 namespace dunlin::archiving {
+
+/// Calls f(position, entry) for each entry of the commits that these entries of the decisions record.
+void each_commit(series const& decisions, std::function<void(std::uint64_t, deciding::common_entry const&)> const& f);
+series series_of(deciding::common_entry const& e);
 
 class restore_plan {
 public:
@@ -40,6 +48,8 @@ private:
 
     void forget_dropped();
     extent rehearse(std::string const& name, std::function<void(entry_body const&)> const& each = {}) const;
+    void take_commit(std::uint64_t position, deciding::common_entry const& e);
+    void gather_earlier_commits(space_base const& of_decisions);
     std::uint64_t gather_commits();
 };
 

@@ -227,15 +227,11 @@ bool shipper::is_holder(node_id const& n, std::string const& space) const {
     return !space_directory::lists(space) || (links && links->lines.directory().holders(space).contains(n));
 }
 
-/// Copies that members only keep for others are deleted with the last one that a program has opened.
+/// A named space is discarded only when all its copies go.
 bool shipper::has_other_holders(std::string const& space) const {
     auto* const links = parts_.node.members.links();
-    auto const shard = read_shard_name(space);
-    if (!links || (shard && parts_.node.members.catalog().of(shard->first).common.is_dropped)) return false;
-    auto const& directory = links->lines.directory();
-    return std::ranges::any_of(directory.holders(space), [&](auto const& stay) {
-        return stay.first != parts_.node.file.id() && !directory.kept_for(stay.first, space);
-    });
+    return links && parts_.shard_count(space) && links->lines.has_other_holders(space) &&
+           !parts_.node.members.catalog().of(read_shard_name(space)->first).common.is_dropped;
 }
 
 void shipper::tell(node_id const& to, news const& about) {

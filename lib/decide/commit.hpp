@@ -47,6 +47,9 @@ struct common_entry {
     writer_id writer; // in a request: the one that the deltas are for; zero if they suit any
     std::uint64_t number = 0, stamp = 0;
     std::string body;
+
+    /// In a batch, this marks the end of its writer, because the space was deleted.
+    bool is_end() const { return !number; }
 };
 
 struct commit {

@@ -220,7 +220,8 @@ bool commit_feed::feed_at_once(std::string const& name, commit_batch const& batc
     if (open.empty()) return true;
     if (!spaces_.contains(name)) node_.keep(name);
     auto& own = spaces_[name];
-    if (open[0]->executor() != decisions_->context().setup.executor ||
+    // A first entry waits for the whole window, because a later batch may end its writer.
+    if (open[0]->executor() != decisions_->context().setup.executor || batch.entries_of(name).front().number == 1 ||
         absorb_entries(*open[0], batch.entries_of(name)) != intake::done)
         return false;
     own.fed = window().last();
@@ -276,12 +277,16 @@ awaitable<bool> commit_feed::feed_backlog(shared_space to) {
 awaitable<bool> commit_feed::feed(std::string name) {
     auto const open = node_.find(&name);
     if (open.empty()) co_return true;
-    bool const has_backlog = co_await feed_backlog(open[0]);
-    if (!has_backlog) co_return false;
+    if (!log().is_current()) co_return false;
+    auto const kept = log().backlogs().find(name);
+    bool has_backlog = kept == log().backlogs().end() || kept->second.last.position < window().end_of(name);
+    if (!has_backlog) has_backlog = co_await feed_backlog(open[0]);
+    if (!has_backlog || !log().is_current()) co_return false;
+    auto const ended = window().end_of(name);
     std::vector<shared_batch> due;
     auto const last = window().last();
     if (auto const own = window().spaces().find(name); own != window().spaces().end())
-        for (auto it = own->second.upper_bound(spaces_[name].fed); it != own->second.end(); ++it)
+        for (auto it = own->second.lower_bound(std::max(spaces_[name].fed + 1, ended)); it != own->second.end(); ++it)
             due.push_back(window().batches().at(*it).content);
     auto const taken =
         co_await on_executor_of(open[0], decisions_->context().setup.executor, absorb_batches(open[0], std::move(due)));
@@ -385,40 +390,14 @@ awaitable<bool> commit_feed::drain() {
     co_return co_await until(is_dropped, now() + 20s);
 }
 
-bool commit_feed::has_first_entry_of(std::string const& space) const {
-    auto const own = window().spaces().find(space);
-    return own != window().spaces().end() && std::ranges::any_of(own->second, [&](std::uint64_t position) {
-               return std::ranges::count(window().batches().at(position).content->entries_of(space), 1U,
-                                         &common_entry::number) > 0;
-           });
-}
-
-awaitable<void> commit_feed::forget(std::vector<std::string> spaces) {
+awaitable<void> commit_feed::end_writer(std::string space, std::function<bool()> is_old) {
     request const nothing_new{operation::note_saved};
-    auto present = co_await ask(nothing_new, now() + 10s);
-    for (auto const& name : spaces) {
-        auto const stream = co_await stream_at(name, present.number);
-        encoder old;
-        write_writer(old, stream.writer);
-        request const ending{.operation = operation::renew_writer, .value = old.take() + name, .amount = 1};
-        if (stream.number) present = co_await ask(ending, now() + 10s);
-    }
-    for (auto const end = now() + 1min; now() < end;) {
-        encoder report;
-        for (auto const& name : spaces) {
-            auto const recent = window().spaces().find(name);
-            auto const kept = log().backlogs().find(name);
-            if ((recent != window().spaces().end() && *recent->second.begin() <= present.number) ||
-                (kept != log().backlogs().end() && kept->second.last.position <= present.number))
-                report.bytes(name), report.u(present.number);
-        }
-        if (!report.size()) co_return;
-        request const saved{.operation = operation::note_saved, .value = report.take()};
-        co_await ask(saved, end);
-        co_await sleep(500ms);
-    }
-    throw boost::system::system_error(
-        reworded(node_errc::timed_out, "the voters still store its last commits; see `dunlin health`"));
+    auto const present = co_await ask(nothing_new, now() + 10s);
+    auto const stream = co_await stream_at(space, present.number);
+    encoder old;
+    write_writer(old, stream.writer);
+    request const ending{.operation = operation::renew_writer, .value = old.take() + space, .amount = 1};
+    if (stream.number && is_old()) co_await ask(ending, now() + 10s);
 }
 
 } // namespace dunlin::deciding

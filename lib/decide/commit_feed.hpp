@@ -58,10 +58,9 @@ public:
     awaitable<std::shared_ptr<void>> pause();
     /// For a purge: waits until the voters have dropped the present commits. Returns false if that takes long.
     awaitable<bool> drain();
-    /// True while the recent commits include the first entry of a common writer of the space.
-    bool has_first_entry_of(std::string const& space) const;
-    /// For spaces that were dropped: their commits must not reach a later space of the same name.
-    awaitable<void> forget(std::vector<std::string> spaces);
+    /// For a space that is deleted: its commits must not reach a later space of the same name. It does nothing unless
+    /// `is_old` is true once this node knows the present writer.
+    awaitable<void> end_writer(std::string space, std::function<bool()> is_old);
 
 private:
     struct waiter {

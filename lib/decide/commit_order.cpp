@@ -4,6 +4,16 @@
 
 namespace dunlin::deciding {
 
+static std::string empty_body(writer_id const& of, common_stream const& cause) {
+    writers table;
+    entry_builder made;
+    made.begin(table.intern(of));
+    require(!cause.number || made.depend(table.intern(cause.writer), cause.number, table), "an empty entry is full");
+    encoder body;
+    made.finish(0, body);
+    return body.take();
+}
+
 /// An index is never less than the count of batches, and jumps with each era. So positions only grow.
 bool commit_order::begin(std::uint64_t index) {
     pins_.clear();
@@ -23,14 +33,7 @@ std::optional<result> commit_order::decide(request const& r) {
     constexpr std::uint64_t reserved_us_max = 8'000'000;
     if (begins_anew()) return std::nullopt;
     if (r.operation == operation::cut) return cut(r.value);
-    if (decoder in(r.value);
-        r.operation == operation::renew_writer && r.amount) { // the space was dropped, and gets none
-        auto const old = read_writer(in);
-        auto* const stream = stream_of(std::string(in.raw(std::min<std::size_t>(in.left(), key_bytes_max / 2))));
-        if (stream && stream->writer == old) *stream = {};
-        return stream ? std::optional(result{outcome::yes, position()}) : std::nullopt;
-    }
-    if (r.operation == operation::renew_writer) return renew_writer(r.value);
+    if (r.operation == operation::renew_writer) return renew_writer(r.value, r.amount != 0);
     if (r.operation == operation::note_saved) {
         for (decoder in(r.value); !in.done();) {
             std::string const space(in.bytes());
@@ -132,14 +135,22 @@ common_stream* commit_order::stream_of(std::string const& space) {
     return stored ? &(streams_[space] = *stored) : nullptr;
 }
 
-std::optional<result> commit_order::renew_writer(bytes_view value) {
+std::optional<result> commit_order::renew_writer(bytes_view value, bool ends) {
     decoder in(value);
     auto const old = read_writer(in);
     std::string const space(in.raw(in.left()));
     if (!is_common(old) || stream_key(space).size() > key_bytes_max) return result{outcome::invalid};
     auto* const stream = stream_of(space);
-    if (!stream) return std::nullopt;
-    if (stream->writer == old) begin_writer(space, *stream, false);
+    auto const has_entry = [&] { return std::ranges::count(made_.entries, space, &common_entry::space) > 0; };
+    if (!stream || (ends && has_entry())) return std::nullopt; // an end comes first in its batch
+    if (stream->writer != old) return result{outcome::yes, position()};
+    if (!ends) {
+        begin_writer(space, *stream, false);
+    } else {
+        *stream = {};
+        made_.entries.push_back({space, old, 0, 0, empty_body(old, {})});
+        bytes_ += 2 * space.size() + 160;
+    }
     return result{outcome::yes, position()};
 }
 
@@ -147,14 +158,8 @@ std::optional<result> commit_order::renew_writer(bytes_view value) {
 void commit_order::begin_writer(std::string const& space, common_stream& stream, bool follows_old) {
     auto const old =
         std::exchange(stream, {head_.era, common_writer(context_.setup.chance->next(), context_.setup.chance->next())});
-    writers table;
-    entry_builder first;
-    first.begin(table.intern(stream.writer));
-    require(!follows_old || first.depend(table.intern(old.writer), old.number, table), "an empty entry is full");
-    encoder body;
-    first.finish(0, body);
     bytes_ += 2 * space.size() + 160;
-    append({space, {}, 0, 0, body.take()}, stream);
+    append({space, {}, 0, 0, empty_body(stream.writer, follows_old ? old : common_stream())}, stream);
 }
 
 void commit_order::append(common_entry e, common_stream& stream) {

@@ -4,7 +4,8 @@
 //   commit          a commit                     adds it if its reads are current; without entries, only checks them
 //   reserve         a commit with only reads     see reservations.hpp; `amount` is the time in microseconds
 //   note_saved      {bytes space, u position}    the entries of that space are safe up to there
-//   renew_writer    writer 24, space             gives the space a new common writer, because entries were lost
+//   renew_writer    writer 24, space             gives the space a new common writer, because entries were lost;
+//                                                with `amount`, ends the writer, because the space is deleted
 //   cut             i time, {bytes space}        for a report: raises the time, and answers with i time, and
 //                                                {4 hash of its writer, u last number} for each space
 //
@@ -52,7 +53,7 @@ private:
     std::optional<result> decide_commit(commit& c);
     std::optional<result> cut(bytes_view value);
     bool is_too_early(std::int64_t time_ms) const;
-    std::optional<result> renew_writer(bytes_view value);
+    std::optional<result> renew_writer(bytes_view value, bool ends);
     common_stream* stream_of(std::string const& space);
     void begin_writer(std::string const& space, common_stream& stream, bool follows_old);
     void append(common_entry e, common_stream& stream);

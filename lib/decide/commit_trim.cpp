@@ -27,6 +27,8 @@ void commit_trim::run(window_head& head, record_writer const& put) {
     std::erase_if(safe_, [&](auto const& one) {
         return !log_.window().spaces().contains(one.first) && !backlogs_.contains(one.first);
     });
+    for (auto const& one : log_.window().spaces())
+        if (auto const end = log_.window().end_of(one.first)) note_safe(one.first, end); // nobody needs them
     for (auto& [space, one] : backlogs_) free_pages(space, one, put);
     drop_batches(head, put);
     for (auto const& [space, page] : std::exchange(new_pages_, {})) {
@@ -74,8 +76,13 @@ void commit_trim::drop_batches(window_head& head, record_writer const& put) {
             std::ranges::all_of(content.entries, [&](auto const& e) { return safe_[e.space] >= position; });
         bool const is_due = is_safe || is_older(kept.second, age_beyond(commit_window::bytes_max / 2));
         auto const begins_here = [&](auto const& range) { return range.first == position; };
+        auto const hides_entries = [&](common_entry const& e) {
+            auto const kept_before = backlogs_.find(e.space);
+            return e.is_end() && (*window.spaces().at(e.space).begin() < position ||
+                                  (kept_before != backlogs_.end() && kept_before->second.last.position < position));
+        };
         count += is_due;
-        bool const may_go = is_due &&
+        bool const may_go = is_due && std::ranges::none_of(content.entries, hides_entries) &&
                             (head.ranges.size() < ranges_max || std::ranges::any_of(head.ranges, begins_here)) &&
                             log_.pin(batch_key(position));
         if (!is_safe) may_move = may_move && may_go && move_to_backlogs(position, content);

@@ -14,7 +14,10 @@ void commit_window::add(std::uint64_t position, kept_batch batch) {
     if (!batch.content->has_usual_names) dropped_ = position; // no earlier read can be checked against it
     bytes_ += batch.bytes;
     for (auto const& [id, names, rows] : batch.content->writes) marks_.add(position, id, names);
-    for (auto const& e : batch.content->entries) spaces_[e.space].insert(position);
+    for (auto const& e : batch.content->entries) {
+        spaces_[e.space].insert(position);
+        if (e.is_end()) ends_[e.space] = position;
+    }
     batches_.emplace_hint(batches_.end(), position, std::move(batch));
 }
 
@@ -33,9 +36,11 @@ void commit_window::drop(std::uint64_t first, std::uint64_t end) {
                 if (auto const mark = marks_.names.find(name); mark != marks_.names.end() && mark->second.id == id)
                     marks_.names.erase(mark);
         }
-        for (auto const& e : batch.content->entries)
+        for (auto const& e : batch.content->entries) {
             if (auto& positions = spaces_[e.space]; positions.erase(position), positions.empty())
                 spaces_.erase(e.space);
+            if (e.is_end() && end_of(e.space) == position) ends_.erase(e.space);
+        }
     }
     if (batches_.empty()) marks_ = {};
 }
@@ -79,6 +84,11 @@ commit_window::finding commit_window::check(std::span<read_query const> queries,
         if (std::ranges::any_of(undecided.writes, meets)) return {standing_of_reads::conflict, query.name};
     }
     return {};
+}
+
+std::uint64_t commit_window::end_of(std::string const& space) const {
+    auto const it = ends_.find(space);
+    return it == ends_.end() ? 0 : it->second;
 }
 
 bool commit_window::is_unchanged(std::string const& space, std::uint64_t position) const {

@@ -64,9 +64,12 @@ public:
     std::map<std::uint64_t, kept_batch> const& batches() const { return batches_; }
     /// The positions of the batches that have entries for each space.
     std::map<std::string, std::set<std::uint64_t>> const& spaces() const { return spaces_; }
+    /// The position of the last batch that ends a writer of the space, or 0. Earlier entries are of a deleted space.
+    std::uint64_t end_of(std::string const& space) const;
 
 private:
     std::map<std::uint64_t, kept_batch> batches_;
+    std::map<std::string, std::uint64_t> ends_;
     std::map<std::string, std::set<std::uint64_t>> spaces_;
     write_marks marks_;
     std::uint64_t last_ = 0, skipped_ = 0, dropped_ = 0; // the greatest position of each kind

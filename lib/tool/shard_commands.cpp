@@ -158,9 +158,11 @@ awaitable<std::string> change_sharded(request const& r) {
     std::vector<std::string> shards;
     for (std::uint32_t k = 0; commits && k < records_named(r).definition().count; ++k)
         shards.push_back(sharding::space_of_shard(r.words[1], k));
-    if (commits) co_await commits->forget(std::vector<std::string>()); // without a majority, it fails before the drop
+    deciding::request const nothing_new{deciding::operation::note_saved};
+    if (commits) co_await commits->ask(nothing_new, commits->now() + std::chrono::seconds(10)); // it needs a majority
     if (how) co_await change_common(r, how);
-    if (commits) co_await commits->forget(shards);
+    std::function<bool()> const always = [] { return true; };
+    for (auto const& shard : shards) co_await commits->end_writer(shard, always);
     co_return co_await list_sharded(r);
 }
 

@@ -177,6 +177,12 @@ class Life:
                 self.spaces.discard(name)
                 self._setups = {setup: space for setup, space in self._setups.items() if space != name}
 
+    def forget_if_ended(self, name: str) -> None:
+        """The caller of its drop may have given up, or another node may have deleted the space."""
+        for handle in list(self.space_handles.get(name, {}).values()):
+            if handle._has_ended():
+                self.forget_space(name, handle)
+
     def set_up_shards(self, setup: Setup) -> None:
         """Like `set_up`, but also for the stand-ins, which take calls for their shards."""
         with self._lock:
@@ -309,6 +315,8 @@ class Life:
     def _confirm(self, node: _native.Node) -> Steps[Error | None]:
         """The C++ node stops without an error also with a full disk, or if it has no file and has lost its server."""
         try:
+            for name in list(self.space_handles):
+                self.forget_if_ended(name)
             for name in self.spaces.copy() if self._expects_disk(node) else ():
                 saving = node.space(name).seal().copies(1, _CONFIRM_WITHIN)
                 yield Lasting(saving, None)

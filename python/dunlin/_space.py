@@ -9,7 +9,7 @@ from contextvars import ContextVar
 from typing import Any, TypeAlias, TypeVar, cast, overload
 
 from . import _native, _rules
-from ._arguments import Duration, seconds, text, typed, whole
+from ._arguments import Duration, require_argument, seconds, text, typed, whole
 from ._attempt import (
     Scope,
     in_transaction,
@@ -295,13 +295,16 @@ class Space:
         """
         return self._end("close()", _native.Space.close)
 
-    def _drop(self, *, copies_left: int = 1, timeout: Duration = 10) -> Steps[None]:
+    def _drop(self, *, copies_left: int = 1, everywhere: bool = False, timeout: Duration = 10) -> Steps[None]:
         """Like `close`, but deletes the replica of this process, when `copies_left` other nodes have confirmed theirs.
 
-        If too few do, it raises an Error with the code "last_copy", and the space stays usable. With 0, the last copy may go.
+        If too few do, it raises an Error with the code "last_copy", and the space stays usable.
+        With `everywhere`, it deletes the space for good at all workers and members, also at those that are away.
+        `copies_left=0` does that too, but raises BadCall while another process has opened the space.
         """
         count, time = whole(copies_left, "copies_left", 0, 1 << 32), seconds(timeout)
-        return self._end("drop()", lambda space: space.drop(count, time))
+        require_argument("everywhere", everywhere, bool, "True or False")
+        return self._end("drop()", lambda space: space.drop(count, everywhere, time))
 
     def _end(self, call: str, begin: Callable[[_native.Space], _native.Operation]) -> Steps[None]:
         refuse_in_transaction(call)
@@ -602,9 +605,7 @@ def named_space(life: Life, name: str, copies: int | None) -> Space:
         life.spaces.add(name)  # only a valid name, because the stop asks each of these spaces
         return space
 
-    for known in list(life.space_handles.get(name, {}).values()):
-        if known._has_ended():  # its caller has given up, or the cluster has deleted a kept copy
-            life.forget_space(name, known)
+    life.forget_if_ended(name)
     found: Space | None = life.space_handles.get(name, {}).get(copies)
     if found is None:
         made = Space(Part(life, of, name))

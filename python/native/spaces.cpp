@@ -166,8 +166,9 @@ void bind_objects(nb::module_& m) {
                  return operation(s, [](auto& all, auto done) { all.space().close(std::move(done)); });
              })
         .def("drop",
-             [](any_space const& s, std::size_t copies_left, double timeout) {
-                 auto const how = drop_options().copies_left(copies_left).deadline(from_seconds(timeout));
+             [](any_space const& s, std::size_t copies_left, bool everywhere, double timeout) {
+                 auto how = drop_options().copies_left(copies_left).deadline(from_seconds(timeout));
+                 if (everywhere) how.everywhere();
                  return operation(s, [&](auto& all, auto done) { all.space().drop(how, std::move(done)); });
              })
         .def("seal", [](any_space const& s) { return outside_atomic(s, std::mem_fn(&dynamic_objects::seal_all)); })

@@ -1,6 +1,7 @@
 """What a program sees when a space or an object ends while it still has a handle."""
 
 import asyncio
+import contextlib
 import gc
 import warnings
 import weakref
@@ -94,14 +95,46 @@ def test_during_a_drop_another_node_sees_all_of_the_old_space_or_nothing(pair, w
     for key, count in old.items():
         a.space("depot").create(Crate, key, count=count)
     with ThreadPoolExecutor() as pool:
-        drop = pool.submit(a.space("depot").drop, copies_left=0)
+        drop = pool.submit(a.space("depot").drop, everywhere=True)
         if waits_for_the_deletion:
             eventually(lambda: not any("depot" in one.status()["spaces"] for one in pair))
-        seen = crates(b)
-        assert seen in ({}, old)
-        b.space("depot").create(Crate, "nails", count=5)
+        seen = None
+        with contextlib.suppress(*[dunlin.Stopped] * (not waits_for_the_deletion)):
+            seen = crates(b)
+            assert seen in ({}, old)
+            b.space("depot").create(Crate, "nails", count=5)
         drop.result()
-    assert crates(b) == crates(a) == seen | {"nails": 5}
+    assert crates(b) == crates(a)
+    assert crates(a) in ([{"nails": 5}] if seen == {} else [{}, {"nails": 5}])
+
+
+@pytest.mark.parametrize("is_transactional", [False, True])
+def test_one_call_deletes_a_tenant_at_all_nodes(pair, is_transactional):
+    class Login(dunlin.Object, transactional=is_transactional):
+        email: str
+
+    a, b = pair
+    settle(a, b)
+    a.space("tenant").create(Login, "1", email="old")
+    old = b.space("tenant")
+    eventually(old.all(Login).count)
+    with pytest.raises(dunlin.BadCall, match=r"drop\(everywhere=True\)"):
+        a.space("tenant").drop(copies_left=0)
+    a.space("tenant").drop(everywhere=True)
+    with pytest.raises(dunlin.Stopped):
+        old.create(Login, email="late")
+    b.space("tenant").create(Login, "1", email="new")
+    eventually(lambda: [one.email for one in a.space("tenant").all(Login).page()] == ["new"])
+
+
+def test_a_stop_does_not_bring_back_a_space_that_another_node_has_deleted():
+    with dunlin.Node(data="a", listen="127.0.0.1:0") as a:
+        with dunlin.Node(data="b", join=a.address) as b:
+            b.space("tenant").create(Bout, title="old")
+            a.space("tenant").reach(b.space("tenant").receipt().token)
+            a.space("tenant").drop(everywhere=True)
+        with b:
+            assert "tenant" not in b.status()["spaces"]
 
 
 def test_a_drop_goes_on_if_its_caller_gives_up():

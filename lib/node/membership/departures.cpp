@@ -62,6 +62,7 @@ static removals::record record_of(removed_entry const& e) {
         if (read_hex(key, by)) r.answers[by] = text.value();
     for (auto [key, text] : e.ends)
         if (read_hex(key, by)) r.ends[by] = text.value();
+    r.has_estate = e.has_estate.value();
     return r;
 }
 
@@ -90,8 +91,10 @@ awaitable<void> departures::follow_records(std::function<void()> then) {
             unsaved = co_await file_.written(5s);
         }
         if (unsaved || is_removing_self()) std::erase_if(found.all, is_leaving);
-        for (auto& [n, r] : found.all)
-            if (r.heir != node_id()) read(n, std::move(r));
+        for (auto const& [n, r] : found.all)
+            if (r.heir != node_id()) read(n, r);
+        for (auto const& [n, r] : found.all)
+            if (r.has_estate && removals_.ended_by(n) == file_.id() && estates_.insert(n).second) on_inheritance();
         if (then) std::exchange(then, nullptr)();
         advance();
         if (found.error || unsaved) { // the space may wait for the state of a peer
@@ -143,13 +146,14 @@ void departures::advance() {
             node_.tasks.spawn(answer(n, what));
 }
 
-/// The spaces in which `n` has written, or a node from which it has inherited.
-std::set<std::string> departures::estate_of(node_id const& n) const {
+/// The removed nodes may have inherited from others.
+std::optional<std::set<std::string>> departures::estate() const {
+    if (estates_.empty()) return std::nullopt;
     std::map<node_id, std::vector<node_id>> by_heir;
     for (auto const& one : removals_.all())
         if (auto const heir = removals_.ended_by(one)) by_heir[*heir].push_back(one);
     std::set<std::string> spaces;
-    for (std::vector<node_id> open{n}; !open.empty();) {
+    for (std::vector<node_id> open(estates_.begin(), estates_.end()); !open.empty();) {
         auto const one = open.back();
         open.pop_back();
         if (auto const found = accepted_.find(one); found != accepted_.end())
@@ -159,6 +163,12 @@ std::set<std::string> departures::estate_of(node_id const& n) const {
             open.insert(open.end(), earlier.mapped().begin(), earlier.mapped().end());
     }
     return spaces;
+}
+
+/// If a write fails, the next start looks at the spaces again, which does no harm.
+void departures::settle_estate() {
+    for (auto const& n : std::exchange(estates_, {}))
+        change_object<removed_entry>(roster_space_, hex_of(n), [](auto const& e) { e->has_estate = false; });
 }
 
 /// Writes this node's next step into the record. That change starts the step after it.
@@ -177,16 +187,15 @@ awaitable<void> departures::answer(node_id n, removals::step what) {
                                                  "drop some of them here, and restart this node"});
         co_return;
     }
-    // A node that leaves has given its spaces to its heir. Nobody has done that for any other.
-    if (is_possible && what == removals::step::end && !removals_.has_removed_itself(n) && on_inheritance)
-        on_inheritance(estate_of(n));
+    bool const has_estate = !removals_.has_removed_itself(n); // a node that leaves has given its spaces to its heir
     // The record may have changed meanwhile, so check that this step is not written yet.
-    auto const write = [in = roster_space_, key = hex_of(n), self = hex_of(file_.id()), what, tells,
+    auto const write = [in = roster_space_, key = hex_of(n), self = hex_of(file_.id()), what, tells, has_estate,
                         text](ref<removed_entry> const& e) {
         auto const mine = e->answers.find(self);
         if (e->ends.contains(self)) return;
         if (what != removals::step::know && !tells) {
             e->ends[self] = text;
+            if (has_estate) e->has_estate = true;
             if (e->answers.contains(key)) erase_from_roster(in, key); // a node that leaves cannot do that
             e->answers.clear();
         } else if (!mine || !mine->value().starts_with(removals::told)) {

@@ -42,15 +42,18 @@ public:
     std::function<void()> on_removed;
     std::function<void(node_id const& by)> on_own_removal;
     std::function<void()> on_removing_self;
-    std::function<void()> on_silence; // called now and then while a node is silent
-    /// This node is the heir of one that has not left in order, and that may have had rights in these spaces.
-    std::function<void(std::set<std::string>)> on_inheritance;
+    std::function<void()> on_silence;             // called now and then while a node is silent
+    std::function<void()> on_inheritance = [] {}; // estate() has grown
     std::function<std::vector<node_id>()> voters;
 
     /// Reads the records of all removed nodes, then calls `then` once, also if they cannot be read.
     /// After that it follows their changes, until it is interrupted.
     awaitable<void> follow_records(std::function<void()> then);
     void stop();
+    /// The spaces in which removed nodes may have had rights, if this node is their heir, and they have not left in
+    /// order. It lasts across restarts until settle_estate(), which says that this node is listed for all of them.
+    std::optional<std::set<std::string>> estate() const;
+    void settle_estate();
     bool is_removed(node_id const& n) const { return removals_.contains(n); }
     void linked(node_id const& n, bool up);
     /// The node has said that it stops; it may be this one. Returns true if that is news.
@@ -95,6 +98,7 @@ private:
     std::optional<std::chrono::milliseconds> clock_ahead_; // how far the wall clock is ahead of the steady one
     std::set<node_id> ids_, members_, disposable_;
     std::set<node_id> open_;      // removed nodes whose removal is not complete
+    std::set<node_id> estates_;   // removed nodes whose spaces this node is taking
     std::set<node_id> under_way_; // open removals whose next step this node is writing
     std::set<node_id> leaving_;   // nodes that this node is removing, until their removal record is read back
     std::unique_ptr<timer> timer_;
@@ -110,7 +114,6 @@ private:
     void advance();
     awaitable<void> answer(node_id n, removals::step what);
     awaitable<std::optional<node_holdings>> gather(node_id n, bool limit);
-    std::set<std::string> estate_of(node_id const& n) const;
     awaitable<void> read_lines();
     void write_lines();
     void remove_silent();

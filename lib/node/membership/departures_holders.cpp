@@ -2,6 +2,7 @@
 #include "../../../net/explain.hpp"
 #include "departures.hpp"
 #include "shard_catalog.hpp"
+#include "space_directory.hpp"
 
 namespace dunlin {
 
@@ -13,7 +14,8 @@ awaitable<std::string> departures::loss_without(node_id n, std::set<node_id> oth
         std::string space;
         std::int64_t since;
         std::uint64_t kept_for;
-        std::vector<std::uint64_t> dropped;
+        std::uint64_t incarnation;
+        std::set<std::uint64_t> dropped;
         std::int64_t began;
     };
     constexpr std::size_t digits = 2 * sizeof(node_id);
@@ -22,6 +24,7 @@ awaitable<std::string> departures::loss_without(node_id n, std::set<node_id> oth
         return stay{e.space.value(),
                     e.since_ms.value(),
                     e.kept_for.value(),
+                    e.incarnation.value(),
                     {e.dropped.begin(), e.dropped.end()},
                     e.began_ms.value()};
     };
@@ -47,12 +50,13 @@ awaitable<std::string> departures::loss_without(node_id n, std::set<node_id> oth
             kept.insert(space);
     };
     auto const sharded = sharding::by_sharded_space(shards.second);
-    std::set<std::uint64_t> dropped;
-    for (auto const& [key, one] : spaces.second) dropped.insert(one.dropped.begin(), one.dropped.end());
+    std::map<std::string, space_directory::terms> terms;
+    for (auto const& [key, one] : spaces.second)
+        if (key.starts_with('/')) terms[one.space] = {.incarnation = one.incarnation, .dropped = one.dropped};
     // The directory also lists the nodes that have only begun to take a shard. The records have the whole copies.
     for (auto const& [key, one] : spaces.second) {
         auto const& space = one.space;
-        if (dropped.contains(one.kept_for)) continue;
+        if (terms[space].drops(one.incarnation, one.kept_for)) continue;
         if (one.since && !key.starts_with(hex_of(n))) continue; // it may have got nothing
         auto const shard = read_shard_name(space);
         auto const of = shard ? sharded.find(shard->first) : sharded.end();

@@ -67,8 +67,7 @@ std::vector<node_id> space_directory::nodes() const {
 
 std::set<std::string> space_directory::spaces() const {
     std::set<std::string> all;
-    for (auto const& one : holders_) all.insert(all.end(), one.first);
-    for (auto const& one : kept_) all.insert(one.first);
+    for (auto const& one : copies_) all.insert(all.end(), one.first);
     for (auto const& one : terms_) all.insert(one.first);
     return all;
 }
@@ -79,16 +78,29 @@ space_directory::terms const& space_directory::terms_of(std::string const& space
     return it == terms_.end() ? none : *it->second;
 }
 
-space_directory::kept_copies const& space_directory::kept(std::string const& space) const {
-    static kept_copies const none;
-    auto const it = kept_.find(space);
-    return it == kept_.end() ? none : it->second;
+space_directory::copies_by_node const& space_directory::copies(std::string const& space) const {
+    static copies_by_node const none;
+    auto const it = copies_.find(space);
+    return it == copies_.end() ? none : it->second;
 }
 
-std::uint64_t space_directory::kept_for(node_id const& n, std::string const& space) const {
-    auto const& all = kept(space);
+bool space_directory::is_kept(node_id const& n, std::string const& space) const {
+    auto const& all = copies(space);
     auto const it = all.find(n);
-    return it == all.end() ? 0 : it->second.kept_for;
+    return it != all.end() && it->second.kept_for;
+}
+
+bool space_directory::is_dropped(node_id const& n, std::string const& space) const {
+    auto const& all = copies(space);
+    auto const it = all.find(n);
+    return it != all.end() && terms_of(space).drops(it->second.incarnation, it->second.kept_for);
+}
+
+/// The terms may have been erased while a node took the space.
+std::uint64_t space_directory::incarnation(std::string const& space) const {
+    auto greatest = terms_of(space).incarnation;
+    for (auto const& [n, one] : copies(space)) greatest = std::max(greatest, one.incarnation);
+    return greatest;
 }
 
 space_directory::row space_directory::row_of(holder_entry const& e) {
@@ -96,9 +108,10 @@ space_directory::row space_directory::row_of(holder_entry const& e) {
           .stay = e.stay.value(),
           .is_filled = e.since_ms.value() == 0,
           .has_begun = e.began_ms.value() != 0,
-          .kept_for = e.kept_for.value()};
+          .kept_for = e.kept_for.value(),
+          .incarnation = e.incarnation.value()};
     if (r.stay) return r;
-    terms t{e.copies.value(), e.least.value()};
+    terms t{e.copies.value(), e.least.value(), r.incarnation};
     for (auto const& id : e.declined)
         if (node_id n; read_hex(id, n)) t.declined.insert(n);
     for (auto const stay : e.dropped)
@@ -118,7 +131,7 @@ void space_directory::read_everything() {
                                    return read_again_->expires_after(directory_retry, [this] { read_everything(); });
                                changed_.merge(spaces());
                                holders_.clear();
-                               kept_.clear();
+                               copies_.clear();
                                terms_.clear();
                                space_of_terms_.clear();
                                entries_.clear();
@@ -152,7 +165,7 @@ void space_directory::read(std::string const& key, row const& content) {
     auto& space = content.space;
     if (!content.stay || key != holder_key(n, space)) return;
     entries_[n][key] = space;
-    if (content.kept_for) kept_[space][n] = {content.stay, content.kept_for};
+    copies_[space][n] = {content.stay, content.incarnation, content.kept_for};
     list_unless_dropped(n, space, content.stay);
     if (!content.is_filled) unfilled_.emplace(n, space);
     if (content.has_begun) beginners_.emplace(n, space);
@@ -170,7 +183,7 @@ void space_directory::read_terms(std::string const& key, row const& content) {
         terms_[space] = content.of_space;
         space_of_terms_[key] = space;
     }
-    for (auto const& [n, copy] : kept(space)) list_unless_dropped(n, space, copy.stay);
+    for (auto const& [n, one] : copies(space)) list_unless_dropped(n, space, one.stay);
     changed_.insert(space);
 }
 
@@ -194,8 +207,8 @@ void space_directory::erase(node_id const& n, std::string const& key) {
     unlist(n, space);
     unfilled_.erase({n, space});
     beginners_.erase({n, space});
-    if (auto const it = kept_.find(space); it != kept_.end() && it->second.erase(n) && it->second.empty())
-        kept_.erase(it);
+    if (auto const it = copies_.find(space); it != copies_.end() && it->second.erase(n) && it->second.empty())
+        copies_.erase(it);
     changed_.insert(space);
     if (n == self() && is_pending(space)) unwritten_.insert(space);
 }
@@ -214,8 +227,9 @@ void space_directory::has_read() {
 
 // ---- writing
 
-void space_directory::hold(std::string const& space, bool is_new_stay, std::uint64_t kept_for) {
-    want(space, {roster_->context().setup.chance->next() | 1, !is_new_stay, false, kept_for});
+void space_directory::hold(std::string const& space, bool is_new_stay, bool is_kept) {
+    auto const known = may_write_ && is_current() ? std::optional(incarnation(space)) : std::nullopt;
+    want(space, {roster_->context().setup.chance->next() | 1, !is_new_stay, false, is_kept, known});
 }
 
 void space_directory::release(std::string const& space) { want(space, {}); }
@@ -267,8 +281,10 @@ void space_directory::retry(std::string const& space) {
 
 void space_directory::want(std::string const& space, wish what) {
     auto [it, is_new] = wanted_.try_emplace(space, what);
-    // The entry that is there now may be one that an earlier wish is about to replace.
-    if (!is_new) it->second = {what.stay, false, false, what.kept_for};
+    // The entry that is there now may be one that an earlier wish is about to replace. And a new stay would move an
+    // old copy into the present incarnation.
+    if (!is_new && !(what.is_any_stay_enough && it->second.stay))
+        it->second = {what.stay, false, false, what.is_kept, what.incarnation};
     unwritten_.insert(space);
     write_soon();
 }
@@ -292,9 +308,8 @@ void space_directory::write_soon() {
 }
 
 bool space_directory::is_fulfilled(std::string const& space, wish const& what) const {
-    auto const& all = holders(space);
-    std::uint64_t stay = all.contains(self()) ? all.at(self()) : 0;
-    if (is_dropped(self(), space)) stay = kept(space).at(self()).stay;
+    auto const& all = copies(space);
+    auto const stay = all.contains(self()) ? all.at(self()).stay : 0;
     return stay == what.stay || (stay && what.is_any_stay_enough);
 }
 
@@ -327,7 +342,8 @@ void space_directory::write(std::string const& space) {
         auto& entry = *static_cast<holder_entry*>(o->value());
         entry.space = space;
         entry.stay = it->second.stay;
-        if (entry.kept_for.value() != it->second.kept_for) entry.kept_for = it->second.kept_for;
+        if (it->second.is_kept || entry.kept_for.value()) entry.kept_for = it->second.is_kept ? it->second.stay : 0;
+        if (auto const number = it->second.incarnation.value_or(incarnation(space))) entry.incarnation.raise(number);
         if (space.empty()) return;
         auto const now = roster_->context().setup.clock->wall_now().count();
         if (!holders(space).empty())

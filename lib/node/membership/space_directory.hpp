@@ -5,7 +5,8 @@
 // only its own. An entry names one stay: the time from taking a space until dropping it. When a node has listed all its
 // spaces, it writes an entry without a space. A node without that entry may hold any space.
 //
-// A space may also have terms, which any node writes: how many copies it wants, and which kept copies were dropped.
+// A space may also have terms, which any node writes: how many copies it wants, and its incarnation. An entry of an
+// earlier incarnation is *dropped*, and its node is no holder (space_keeper_drop.cpp).
 // Cost     A change of one entry takes logarithmic time. A start reads all entries.
 // Threads  It runs on the executor of the node.
 #pragma once
@@ -19,6 +20,7 @@ public:
     using stays = std::map<node_id, std::uint64_t>;
     struct terms {
         std::uint32_t copies = 0, least = 0;
+        std::uint64_t incarnation = 0;
         std::set<node_id> declined{};
         std::set<std::uint64_t> dropped{};
 
@@ -27,11 +29,14 @@ public:
             constexpr std::uint32_t usual = 3;
             return std::max(least, copies || !is_disposable ? copies : usual);
         }
+        bool drops(std::uint64_t of_copy, std::uint64_t kept_for) const {
+            return of_copy < incarnation || dropped.contains(kept_for);
+        }
     };
-    struct kept_copy {
-        std::uint64_t stay = 0, kept_for = 0;
+    struct copy {
+        std::uint64_t stay = 0, incarnation = 0, kept_for = 0;
     };
-    using kept_copies = std::map<node_id, kept_copy>;
+    using copies_by_node = std::map<node_id, copy>;
 
     /// `on_current` is called each time the directory has caught up with the roster's space. This node is listed for a
     /// space only when `may_list` is true. Call write_waiting() if that may have changed.
@@ -62,17 +67,17 @@ public:
     bool has_terms() const { return !terms_.empty(); }
     bool has_terms(std::string const& space) const { return terms_.contains(space); }
     terms const& terms_of(std::string const& space) const;
-    /// The copies that no program has opened. Those that were dropped are among them, but not among the holders.
-    kept_copies const& kept(std::string const& space) const;
-    /// 0 unless that node has such a copy.
-    std::uint64_t kept_for(node_id const& n, std::string const& space) const;
-    bool is_dropped(node_id const& n, std::string const& space) const {
-        return terms_of(space).dropped.contains(kept_for(n, space));
-    }
+    /// Those that were dropped are among them, but not among the holders.
+    copies_by_node const& copies(std::string const& space) const;
+    /// True if that node has a copy that its program has not opened.
+    bool is_kept(node_id const& n, std::string const& space) const;
+    bool is_dropped(node_id const& n, std::string const& space) const;
+    /// That of a copy that is taken now.
+    std::uint64_t incarnation(std::string const& space) const;
 
     // ---- writing
     /// Lists this node as a holder. If `is_new_stay` is false, an existing entry is kept.
-    void hold(std::string const& space, bool is_new_stay, std::uint64_t kept_for = 0);
+    void hold(std::string const& space, bool is_new_stay, bool is_kept = false);
     void release(std::string const& space);
     /// Makes is_filled() true for this node, unless that stay has ended. If it fails, the space counts as changed.
     void mark_filled(std::string const& space, std::uint64_t stay);
@@ -96,13 +101,13 @@ private:
         std::string space;
         std::uint64_t stay = 0; // 0: the object is absent
         bool is_filled = false, has_begun = false;
-        std::uint64_t kept_for = 0;
+        std::uint64_t kept_for = 0, incarnation = 0;
         std::shared_ptr<terms const> of_space{}; // only in the terms of a space
     };
     struct wish {
         std::uint64_t stay = 0; // 0: no entry
-        bool is_any_stay_enough = false, is_being_written = false;
-        std::uint64_t kept_for = 0;
+        bool is_any_stay_enough = false, is_being_written = false, is_kept = false;
+        std::optional<std::uint64_t> incarnation{}; // when the node took the space, if it knew that
     };
     std::shared_ptr<space_body> roster_;
     object_type& type_;
@@ -113,7 +118,7 @@ private:
     std::map<node_id, std::map<std::string, std::string>> entries_; // for each node: the space of each object key
     std::map<std::string, stays> holders_;
     std::set<std::pair<node_id, std::string>> unfilled_, beginners_;
-    std::map<std::string, kept_copies> kept_;
+    std::map<std::string, copies_by_node> copies_;
     std::map<std::string, std::shared_ptr<terms const>> terms_;
     std::map<std::string, std::string> space_of_terms_; // by object key
     std::set<std::string> changed_;

@@ -16,16 +16,18 @@ void space_keeper::start() {
     tick_ = node_.context.make_timer();
     links().lines.on_holders = [this](std::set<std::string> const& changed) { look(changed); };
     // Only a holder can pass rights on. A copy that turns out to have none goes again, if it is surplus.
-    links().departures.on_inheritance = [this](std::set<std::string> spaces) {
-        std::erase_if(spaces, [this](std::string const& space) { return !is_named(space) || holds(space); });
-        inherited_.merge(spaces);
+    links().departures.on_inheritance = [this] {
+        auto estate = links().departures.estate();
+        if (!estate) return;
+        inherited_.merge(*estate);
+        has_estate_ = true;
         wake();
     };
+    links().departures.on_inheritance();
 }
 
 bool space_keeper::is_needed() const {
-    return !links().roster.disposable().empty() || directory().has_terms() || !bequeathed_.empty() ||
-           !inherited_.empty();
+    return !links().roster.disposable().empty() || directory().has_terms() || !bequeathed_.empty() || has_estate_;
 }
 
 /// The directory calls look() as soon as it is current.
@@ -59,7 +61,7 @@ void space_keeper::ask(std::string const& space, std::uint32_t copies) {
 bool space_keeper::keep_at_least(std::string const& space, std::uint32_t copies) {
     if (!node_.members.links() || !space_directory::lists(space) || !is_named(space) || node_.spaces.is_shard(space))
         return false;
-    if (node_.spaces.holds(space) && directory().is_current() && !directory().kept_for(self(), space) &&
+    if (node_.spaces.holds(space) && directory().is_current() && !directory().is_kept(self(), space) &&
         requests_[space].least < copies) {
         requests_[space].least = copies;
         store_request(space);
@@ -82,7 +84,7 @@ std::size_t space_keeper::keep_commits(std::string const& space) {
 void space_keeper::store_request(std::string const& space) {
     auto const found = requests_.find(space);
     if (found == requests_.end() || dropping_.contains(space) || !node_.members.links()) return;
-    if (!node_.spaces.holds(space)) return void(requests_.erase(found));
+    if (!node_.spaces.holds(space) || directory().is_dropped(self(), space)) return void(requests_.erase(found));
     auto const& terms = directory().terms_of(space);
     auto const asked = found->second;
     bool const may_differ = asked.copies != terms.copies || !directory().is_current();
@@ -154,7 +156,7 @@ keeping::space_facts space_keeper::facts_of(std::string const& space) const {
                                .declined = directory().terms_of(space).declined,
                                .is_young = directory().is_young(space, node_.members.view())};
     for (auto const& [n, stay] : directory().holders(space))
-        facts.holders[n] = {directory().is_filled(n, space), directory().kept_for(n, space) != 0};
+        facts.holders[n] = {directory().is_filled(n, space), directory().is_kept(n, space)};
     return facts;
 }
 
@@ -208,7 +210,7 @@ void space_keeper::look_at(std::string const& space) {
     };
     missing_.erase(space);
     at_risk_.erase(space);
-    if (has_stale_terms(space) && has_settled()) tidy_terms(space);
+    if (has_stale_terms(space) && has_settled()) directory().change_terms(space, nullptr);
     // While the entry is pending, the program may have begun a later space.
     if (directory().is_dropped(self(), space) && !directory().is_pending(space)) return let_go(space, {});
     if (!is_named(space) || !copies_of(space) || directory().holders(space).empty()) return;
@@ -241,23 +243,26 @@ void space_keeper::take_some() {
     });
     for (auto* const queue : {&bequeathed_, &inherited_, &missing_})
         while (filling_.size() < moves_max && !queue->empty()) take(queue->extract(queue->begin()).value());
+    auto const is_pending = [this](auto const& one) { return directory().is_pending(one.first); };
+    if (has_estate_ && inherited_.empty() && std::ranges::none_of(filling_, is_pending)) {
+        has_estate_ = false;
+        links().departures.settle_estate();
+    }
 }
 
 void space_keeper::take(std::string const& space) {
     auto const& holders = directory().holders(space);
-    if (holders.empty() || holders.contains(self()) || holds(space) || dropping_.contains(space) ||
+    if (holders.empty() || !is_named(space) || holds(space) || dropping_.contains(space) ||
         directory().is_dropped(self(), space) ||
         node_.spaces.all().size() + filling_.size() + room_for_program >= wire_bounds::held_spaces_max)
         return;
-    auto const openers = stays_of_openers(space);
-    auto const& [other, stay] = *holders.begin();
-    auto const kept_for = directory().kept_for(other, space);
-    links().lines.keep(space, !openers.empty() ? *openers.begin() : kept_for ? kept_for : stay);
+    links().lines.keep(space);
     filling_[space] = node_.context.now();
 }
 
 /// Without witnesses, it deletes the copy in any case.
 void space_keeper::let_go(std::string const& space, std::set<node_id> const& witnesses) {
+    if (witnesses.empty() && dropping_.contains(space)) return;
     if (node_.spaces.ended().closed().contains(space)) node_.spaces.take_up(space);
     auto const open = node_.spaces.all().find(space);
     if (open == node_.spaces.all().end() || ending_.contains(space)) return;

@@ -3,7 +3,7 @@
 //
 // A kept copy goes again in two cases:
 //   surplus   Enough other members have the space, and each of them confirms that (lib/space/space_ending.hpp).
-//   dropped   The last node that has opened the space drops it with copies_left(0). See space_keeper_drop.cpp.
+//   dropped   A program has deleted the space for good. Then opened copies go too. See space_keeper_drop.cpp.
 // Cost     None while no space has terms and no member is disposable. Otherwise it looks at a space when its holders
 //          change, at all spaces when a member changes, and at the members once a second.
 // Threads  Used only on the executor of the node.
@@ -31,8 +31,16 @@ public:
     std::size_t keep_commits(std::string const& space);
     /// The same for another least number. Returns false if it is no named space.
     bool keep_at_least(std::string const& space, std::uint32_t copies);
-    /// The program's drop of a space.
+    /// The program's drop of its own copy.
     void drop(space_set::body const& s, drop_options const& how, space_set::ending_answer done);
+    /// Throws bad_call if the program of another node has the space.
+    awaitable<void> require_no_other_program(std::string space);
+    /// Deletes all copies of the space. Returns when the running nodes have done so, or have had some time for it.
+    /// `is_open` says if this node still has the copy that the program means.
+    awaitable<void> drop_everywhere(std::string space, std::function<bool()> is_open,
+                                    std::chrono::nanoseconds patience);
+    /// True if no other node can have a copy of any space.
+    bool is_alone() const;
 
     /// How many spaces should have two copies or more, and are on the disk of at most one running member.
     std::size_t spaces_at_risk() const { return at_risk_.size(); }
@@ -69,6 +77,7 @@ private:
     std::multiset<std::string> dropping_;        // the program is
     std::set<std::string> at_risk_;
     bool are_members_stale_ = true, is_ticking_ = false, detects_failures_ = false;
+    bool has_estate_ = false; // the directory may not list this node for all that it has inherited
 
     node_links& links() const { return *node_.members.links(); }
     space_directory& directory() const { return links().lines.directory(); }
@@ -92,13 +101,12 @@ private:
 
     // space_keeper_drop.cpp
     awaitable<void> drop_and_tell(space_set::body s, drop_options how);
-    std::set<std::uint64_t> stays_of_openers(std::string const& space) const;
+    std::shared_ptr<void> begin_drop(std::string const& space);
     awaitable<bool> decline(std::string space);
-    awaitable<void> end_kept_copies(std::string space, std::set<std::uint64_t> stays);
+    std::optional<node_id> other_program(std::string const& space) const;
     awaitable<void> change_terms(std::string space, std::function<void(holder_entry&)> how);
     awaitable<void> tell_members(std::string space);
     bool has_stale_terms(std::string const& space) const;
-    void tidy_terms(std::string const& space);
 };
 
 } // namespace dunlin

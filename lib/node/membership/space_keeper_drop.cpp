@@ -1,13 +1,13 @@
-// What a drop of the program means for the kept copies of the space (space_keeper.hpp).
+// What a drop of the program means for the other copies of the space (space_keeper.hpp).
 //
-// The terms of the space note that this node has declined it, so that the plan chooses another member.
+// After a plain drop, the terms of the space note that this node has declined it, so that the plan chooses another.
 //
-// Each kept copy names the stay of a node that has opened the space. The last of these nodes, if it drops with
-// copies_left(0), marks all such stays as dropped. From then on those copies are no holders, so nobody talks with them,
-// and their nodes delete them whenever they hear of it. The copies of a later space name other stays.
+// To delete the space for good, a node raises the incarnation in the terms. From then on the earlier copies are no
+// holders, so nobody talks with them, and their nodes delete them whenever they hear of it. That includes a copy that a
+// node takes before it has heard. So a kill at any moment only delays the deletion.
 //
-// A mark goes when no entry names its stay. A node gives data only to holders that it has saved, and erases its own
-// entry later. So whoever sees that erase also sees all copies that were made from it.
+// The terms go when the space has no entry left. A node gives data only to holders that it has saved, and erases its
+// own entry later. So whoever sees that erase also sees all copies that were made from it.
 #include "../../../net/explain.hpp"
 #include "../../space/features/space_waits.hpp"
 #include "space_keeper.hpp"
@@ -16,40 +16,33 @@ namespace dunlin {
 
 using namespace std::chrono_literals;
 
+// ---- one copy
+
 void space_keeper::drop(space_set::body const& s, drop_options const& how, space_set::ending_answer done) {
     auto const& space = s->name();
-    bool const may_be_kept =
-        node_.members.links() && (!directory().is_current() || !node_.members.view().is_known || copies_of(space) ||
-                                  requests_.contains(space) || !directory().kept(space).empty());
+    bool const may_be_kept = node_.members.links() && (!directory().is_current() || !node_.members.view().is_known ||
+                                                       copies_of(space) || requests_.contains(space));
     if (!may_be_kept) return node_.spaces.end(s, how, std::move(done));
     node_.context.tasks.spawn(drop_and_tell(s, how), std::move(done));
 }
 
+/// The keeper leaves the space alone while the result lives.
+std::shared_ptr<void> space_keeper::begin_drop(std::string const& space) {
+    return {this, [this, space, mark = dropping_.insert(space)](void*) {
+                dropping_.erase(mark);
+                directory().mark_changed(space);
+            }};
+}
+
 awaitable<void> space_keeper::drop_and_tell(space_set::body s, drop_options how) {
     auto const space = s->name();
-    auto const unmark = [this, &space, mark = dropping_.insert(space)](space_keeper* /*self*/) {
-        dropping_.erase(mark);
-        directory().mark_changed(space);
-    };
-    std::unique_ptr<space_keeper, decltype(unmark)> const until_the_end(this, unmark);
-    auto const stays = stays_of_openers(space);
+    auto const until_the_end = begin_drop(space);
     // This comes first, so that a node which sees the drop, and clears the terms, clears this too.
     bool const has_declined = co_await decline(space);
     auto const end = [&](auto done) { node_.spaces.end(std::exchange(s, nullptr), how, done); };
     auto const failed = co_await node_.context.tasks.call<owned_error>(end);
     if (failed) throw boost::system::system_error(failed.code());
     if (!has_declined) co_await decline(space); // the node may not have known the terms before
-    if (!how.copies_left()) co_await end_kept_copies(space, stays);
-}
-
-/// A node without a file that is not linked may be gone for good.
-std::set<std::uint64_t> space_keeper::stays_of_openers(std::string const& space) const {
-    std::set<std::uint64_t> all;
-    for (auto const& [n, stay] : directory().holders(space))
-        if (!directory().kept_for(n, space) &&
-            (n == self() || node_.members.is_member(n) || links().roster.linked().contains(n)))
-            all.insert(stay);
-    return all;
 }
 
 /// Returns false if nobody would give the space back to this node.
@@ -64,26 +57,73 @@ awaitable<bool> space_keeper::decline(std::string space) {
     co_return may_return;
 }
 
-/// `stays` are those of the nodes that had opened the space. A copy for one of them may still be on its way.
-awaitable<void> space_keeper::end_kept_copies(std::string space, std::set<std::uint64_t> stays) {
-    if (!copies_of(space) && directory().kept(space).empty()) co_return;
-    // Of two nodes that drop at once, one then sees that the other has done so.
+// ---- all copies
+
+bool space_keeper::is_alone() const {
+    return !node_.members.links() || (node_.knows_holders() && links().roster.nodes().size() == 1 &&
+                                      links().roster.linked().empty() && !directory().has_terms());
+}
+
+/// A node without a file that is not linked may be gone for good.
+std::optional<node_id> space_keeper::other_program(std::string const& space) const {
+    for (auto const& [n, stay] : directory().holders(space))
+        if (n != self() && !directory().is_kept(n, space) &&
+            (node_.members.is_member(n) || links().roster.linked().contains(n)))
+            return n;
+    return std::nullopt;
+}
+
+/// The write makes the members send their news. The entry of one that has just dropped its copy goes a moment later.
+awaitable<void> space_keeper::require_no_other_program(std::string space) {
+    if (is_alone()) co_return;
+    auto const nothing = [](holder_entry&) {};
+    co_await change_terms(space, nothing);
     co_await tell_members(space);
-    auto openers = stays_of_openers(space);
-    if (auto const& holders = directory().holders(space); holders.contains(self())) openers.erase(holders.at(self()));
-    if (!openers.empty() || node_.spaces.holds(space)) co_return;
-    for (auto const& [n, copy] : directory().kept(space)) stays.insert(copy.kept_for);
-    auto const mark = [stays](holder_entry& e) {
-        for (auto const stay : stays) e.dropped.insert(stay);
+    for (auto const until = node_.context.now() + 1s; other_program(space) && node_.context.now() < until;)
+        co_await node_.context.tasks.sleep(20ms);
+    if (auto const other = other_program(space))
+        throw boost::system::system_error(reworded(
+            node_errc::bad_call,
+            "the space '" + printable(space) + "' was not dropped, because the node " + node_.members.name_of(*other) +
+                " has opened it too; to delete it at all nodes, call drop(everywhere=True), or in C++ pass "
+                "drop_options().everywhere()"));
+}
+
+awaitable<void> space_keeper::drop_everywhere(std::string space, std::function<bool()> is_open,
+                                              std::chrono::nanoseconds patience) {
+    auto& tasks = node_.context.tasks;
+    auto const until = node_.context.now() + std::min<std::chrono::nanoseconds>(patience, 24h);
+    while (!node_.knows_holders() && node_.context.now() < until) co_await tasks.sleep(5ms);
+    if (!node_.knows_holders())
+        throw boost::system::system_error(
+            reworded(node_errc::timed_out,
+                     "the space was not dropped, because this node has not heard from the cluster; try again"));
+    if (!is_open()) co_return;
+    auto until_deleted = begin_drop(space);
+    auto const raise = [next = directory().incarnation(space) + 1](holder_entry& e) {
+        e.incarnation.raise(next);
         e.copies = 0;
         e.least = 0;
         e.declined.clear();
     };
-    co_await change_terms(space, mark);
-    co_await tell_members(space); // so that the space is new for whoever opens it next
-    auto const unsaved = co_await node_.file.written(10s);
-    if (unsaved) throw boost::system::system_error(node_.file.about(unsaved));
+    requests_.erase(space);
+    if (!directory().is_dropped(self(), space)) co_await change_terms(space, raise);
+    node_.spaces.at("dunlin")->turns().try_seal();
+    auto const end = [&](auto done) { node_.spaces.let_go(space_set::body(node_.spaces.at(space)), {}, done); };
+    owned_error failed;
+    if (is_open()) failed = co_await tasks.call<owned_error>(end);
+    if (failed && failed.code() != node_errc::closed) throw boost::system::system_error(failed.code());
+    until_deleted.reset();
+    co_await tell_members(space);
+    auto const is_left = [&](auto const& one) {
+        return links().roster.linked().contains(one.first) && directory().is_dropped(one.first, space);
+    };
+    for (auto const last = std::min(until, node_.context.now() + 2s);
+         std::ranges::any_of(directory().copies(space), is_left) && node_.context.now() < last;)
+        co_await tasks.sleep(2ms);
 }
+
+// ---- the terms
 
 awaitable<void> space_keeper::change_terms(std::string space, std::function<void(holder_entry&)> how) {
     auto& tasks = node_.context.tasks;
@@ -93,10 +133,10 @@ awaitable<void> space_keeper::change_terms(std::string space, std::function<void
         if (is_written) co_return;
         co_await tasks.sleep(100ms);
     }
-    throw boost::system::system_error(
-        reworded(node_errc::timed_out, "other members may still keep the space '" + printable(space) +
-                                           "', because this node cannot write to the list of holders; check its "
-                                           "disk, and drop the space again"));
+    throw boost::system::system_error(reworded(
+        node_errc::timed_out, "the space '" + printable(space) +
+                                  "' was not dropped, because this node cannot write to the list of holders; check its "
+                                  "disk, and drop the space again"));
 }
 
 /// Gives the running members two seconds to save what this node has written about the space, and reads their news.
@@ -115,34 +155,11 @@ awaitable<void> space_keeper::tell_members(std::string space) {
     while (!directory().is_current() && node_.context.now() < until + 2s) co_await tasks.sleep(1ms);
 }
 
-// ---- terms that are no longer needed
-
-namespace {
-std::set<std::uint64_t> unused_marks(space_directory const& directory, std::string const& space) {
-    auto all = directory.terms_of(space).dropped;
-    for (auto const& [n, copy] : directory.kept(space)) all.erase(copy.kept_for);
-    return all;
-}
-
-bool has_no_entries(space_directory const& directory, std::string const& space) {
-    return directory.holders(space).empty() && directory.kept(space).empty();
-}
-} // namespace
-
-/// One member tidies up for all.
+/// One member tidies up for all. A member that is away may have taken a copy of an earlier incarnation.
 bool space_keeper::has_stale_terms(std::string const& space) const {
-    if (!directory().has_terms(space)) return false;
-    auto const first =
-        std::ranges::find_if(members_, [](auto const& one) { return one.second.is == keeping::presence::running; });
-    return first != members_.end() && first->first == self() &&
-           (has_no_entries(directory(), space) || !unused_marks(directory(), space).empty());
-}
-
-void space_keeper::tidy_terms(std::string const& space) {
-    if (has_no_entries(directory(), space)) return directory().change_terms(space, nullptr);
-    directory().change_terms(space, [unused = unused_marks(directory(), space)](holder_entry& e) {
-        for (auto const stay : unused) e.dropped.erase(stay);
-    });
+    auto const runs = [](auto const& one) { return one.second.is == keeping::presence::running; };
+    return directory().has_terms(space) && directory().copies(space).empty() &&
+           (members_.empty() || members_.begin()->first == self()) && std::ranges::all_of(members_, runs);
 }
 
 } // namespace dunlin

@@ -129,14 +129,14 @@ void space_lines::opened(std::shared_ptr<space_body> const& s, bool is_new_stay)
     open_space(s);
 }
 
-void space_lines::keep(std::string const& name, std::uint64_t kept_for) {
+void space_lines::keep(std::string const& name) {
     unopened_.insert(name);
-    directory_.hold(name, true, kept_for);
+    directory_.hold(name, true, true);
 }
 
 void space_lines::named(std::string const& name) {
     check_kinds();
-    if (directory_.kept_for(file_.id(), name)) directory_.mark_changed(name);
+    if (directory_.is_kept(file_.id(), name)) directory_.mark_changed(name);
 }
 
 void space_lines::dropped(std::string const& name) {
@@ -212,8 +212,8 @@ void space_lines::match_own_entry(std::string const& name) {
         if (!spaces_.holds(name) && !spaces_.ended().is_unlisted_soon(name)) dropped(name);
         return;
     }
-    auto const kept_for = directory_.kept_for(file_.id(), name);
-    if (kept_for && spaces_.is_of_program(name)) directory_.mark_opened(name);
+    bool const is_kept = directory_.is_kept(file_.id(), name);
+    if (is_kept && spaces_.is_of_program(name)) directory_.mark_opened(name);
     bool const is_listed = directory_.holders(name).contains(file_.id());
     if (is_listed) describe_restored(name);
     if (!is_listed && !spaces_.holds(name) && node_.settings.all_spaces()) return take_unless_sharded(name);
@@ -221,14 +221,14 @@ void space_lines::match_own_entry(std::string const& name) {
     if (!is_listed) return directory_.hold(name, true);
     if (name.starts_with("dunlin") || spaces_.ended().is_unlisted_soon(name)) return;
     // A copy that the file has lost needs a new stay, but remains a kept one.
-    kept_for && !unopened_.contains(name) ? keep(name, kept_for) : spaces_.take_up(name);
+    is_kept && !unopened_.contains(name) ? keep(name) : spaces_.take_up(name);
 }
 
 /// Each write makes the space count as changed. So this is called again, until the directory shows all of them.
 void space_lines::describe_restored(std::string const& name) {
     auto const copies = spaces_.restored_copies(name);
     if (!copies) return;
-    bool const lacks_mark = !directory_.kept_for(file_.id(), name) && !spaces_.is_of_program(name);
+    bool const lacks_mark = !directory_.is_kept(file_.id(), name) && !spaces_.is_of_program(name);
     bool const lacks_copies = *copies && !directory_.terms_of(name).copies;
     auto const ask = [copies](holder_entry& e) {
         if (!e.copies.value()) e.copies = *copies;

@@ -31,8 +31,8 @@ public:
     void fall_silent();
     /// Shuts out the spaces of the program that have the name of a sharded space.
     void check_kinds();
-    /// Takes a space for the stay of another node. The entry comes first, or a crash could make it the program's.
-    void keep(std::string const& name, std::uint64_t kept_for);
+    /// Takes a space that the program has not opened. The entry comes first, or a crash could make it the program's.
+    void keep(std::string const& name);
 
     void opened(std::shared_ptr<space_body> const& s, bool is_new_stay) override;
     void closed(std::string const& name) override;

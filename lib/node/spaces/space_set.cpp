@@ -493,7 +493,7 @@ void space_set::begin_ending(body const& s, space_ending::order what, bool is_cl
     };
     what.refused =
         what.late = [on_node, answer](boost::system::error_code ec) { on_node([answer, ec] { answer(ec); }); };
-    bool const discards = what.drops && !what.witnesses && !what.terms.copies_left() && on_discarded;
+    bool const discards = what.drops && !what.terms.copies_left() && on_discarded;
     what.ended = [this, on_node, answer, discards, drops = what.drops, weak = node_.body,
                   &space = *s](stored_space held) {
         auto const last = space.known().of(space.context().writer()).number;

@@ -101,6 +101,7 @@ public:
     /// Closes the space, or drops it with these options.
     void end(body const& s, std::optional<drop_options> drop, ending_answer done);
     /// Drops a kept copy when these peers have confirmed it. If the program names the space before that, it stays.
+    /// Without witnesses, it deletes any copy at once.
     void let_go(body const& s, std::set<node_id> const& witnesses, ending_answer done);
     /// From now on, all spaces but the roster refuse changes and reads.
     void shut_out(error_code why);

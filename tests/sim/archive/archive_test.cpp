@@ -1,7 +1,15 @@
 // The promises of docs/operating/archive.md, one by one. histories_test.cpp restores random times.
 #include "fixture.hpp"
+#include <dunlin/lib/archive/node_archive.hpp>
 
 namespace archived {
+
+struct voucher {
+    dunlin::latest<std::int64_t> worth;
+    dunlin::transactional rule;
+};
+DUNLIN_OBJECT(voucher, worth, rule)
+
 namespace {
 
 std::size_t start_another(cluster& c) {
@@ -190,6 +198,90 @@ TEST(an_archive, that_has_lost_files_is_filled_again_before_anything_is_confirme
     c.restart(1);
     EXPECT_FALSE(archive_points(c, 1, 1, 1min));
     EXPECT_EQ(score(c, restored(c), "p"), 7);
+}
+
+TEST(an_archive, confirms_nothing_while_its_folder_is_an_empty_mount_point) {
+    for (bool const restarts : {false, true}) {
+        cluster c(1, seed(30), [](std::size_t, dunlin::options& o) { o.listen("").archive("file:///mnt/shop"); });
+        EXPECT_FALSE(archive_points(c, 0, 1));
+        auto const share = std::exchange(c.bucket().files, {});
+        if (restarts) c.stop(0), c.restart(0);
+        EXPECT_TRUE(archive_points(c, 0, 2, 20s));
+        EXPECT_TRUE(matches::has_alarm(c, 0, "mount it again"));
+        c.bucket().files = share;
+        EXPECT_FALSE(archive_points(c, 0, 4, 1min));
+        EXPECT_EQ(score(c, restored(c), "p"), 7);
+    }
+}
+
+/// Three of its four machines hold the space "tenant", which has transactions.
+struct shop_with_tenant : cluster {
+    std::size_t other = 0;
+    numbers holders;
+    std::size_t vouchers = 0;
+
+    shop_with_tenant(std::uint64_t of_seed, bool is_in_base) : cluster(4, of_seed, with_archive) {
+        advance(10s);
+        issue(0, "tenant");
+        advance(5s);
+        for (std::size_t i = 0; i < size(); ++i)
+            node(i).body()->spaces.holds("tenant") ? holders.push_back(i) : void(other = i);
+        issue(other, "main");
+        if (is_in_base) make_base();
+        for (int k = 0; k < 3; ++k) issue(0, "tenant");
+    }
+    void issue(std::size_t i, std::string const& space) {
+        auto const key = std::to_string(space == "tenant" ? vouchers++ : 0);
+        run(i, [&](dunlin::node& n) { return n.space(space).create<voucher>(key, [](voucher& v) { v.worth = 5; }); });
+        EXPECT_FALSE(archive_points(*this, i, 1, 1min));
+    }
+    void make_base() {
+        auto& archive = *node(other).body()->archive;
+        archive.begin_renewal(false);
+        ASSERT_TRUE(time().run_until([&] { return archive.renewal().has_value(); }, 3min));
+        EXPECT_EQ(archive.renewal(), "");
+    }
+    void expect_all_vouchers() {
+        auto const copy = restored(*this);
+        for (std::size_t k = 0; k < vouchers; ++k) {
+            auto const find = [&](dunlin::node& n) {
+                return n.space("tenant").open<voucher>(std::to_string(k), boost::asio::use_awaitable);
+            };
+            EXPECT_EQ(run(copy, find)->worth, 5) << k;
+        }
+        crash(copy);
+    }
+};
+
+TEST(an_archive, keeps_the_transactions_of_a_space_whose_holders_miss_a_base) {
+    for (bool const is_in_base : {false, true}) {
+        shop_with_tenant c(seed(31), is_in_base);
+        for (auto const i : c.holders) c.crash(i);
+        c.advance(30s);
+        for (int k = 0; k < 2; ++k) c.make_base();
+        c.expect_all_vouchers();
+        for (auto const i : c.holders) c.restart(i);
+        c.advance(10s);
+        c.issue(0, "tenant");
+        c.expect_all_vouchers();
+    }
+}
+
+TEST(an_archive, keeps_the_transactions_of_a_lost_space) {
+    for (bool const is_in_base : {false, true}) {
+        shop_with_tenant c(seed(32), is_in_base);
+        std::vector<std::string> lost;
+        for (auto const i : c.holders) lost.push_back(dunlin::hex_of(c.node(i).id())), c.crash(i);
+        c.advance(30s);
+        value_of(call<bool>(c, c.other, [](dunlin::node& n, auto done) { n.force_decisions(done); }));
+        for (auto const& id : lost)
+            value_of(call<bool>(c, c.other, [&](dunlin::node& n, auto done) { n.force_remove(id, done); }));
+        c.advance(30s);
+        for (int k = 0; k < 2; ++k) {
+            c.make_base();
+            c.expect_all_vouchers();
+        }
+    }
 }
 
 TEST(an_archive, without_manifests_lets_nobody_found) {

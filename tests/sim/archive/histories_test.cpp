@@ -302,13 +302,8 @@ private:
         await_archive();
     }
 
-    /// The kept copies go with the last of the others.
     void drop_guest(std::string const& name) {
-        for (auto const i : holders_of(name, c_.live)) {
-            if (!c_.node(i).body()->spaces.holds(name) || directory_at(i).kept_for(c_.node(i).id(), name)) continue;
-            EXPECT_FALSE(matches::drop(c_, i, name, dunlin::drop_options().copies_left(0))) << name;
-            c_.advance(2s);
-        }
+        EXPECT_FALSE(matches::drop(c_, any_node(), name, dunlin::drop_options().everywhere())) << name;
         guests_.erase(name);
         c_.advance(10s);
     }

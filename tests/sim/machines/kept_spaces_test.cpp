@@ -38,7 +38,7 @@ void ask_for(cluster& c, std::size_t i, std::string const& space, std::uint32_t 
     });
 }
 error_code drop_all(cluster& c, std::size_t i, std::string const& space) {
-    return matches::drop(c, i, space, drop_options().copies_left(0));
+    return matches::drop(c, i, space, drop_options().everywhere());
 }
 void leave_cluster(cluster& c, std::size_t i) {
     value_of(call<bool>(c, i, [](dunlin::node& n, auto done) { n.leave(20s, done); }));
@@ -179,6 +179,7 @@ TEST(kept_spaces, are_none_unless_somebody_asks) {
     c.advance(1min);
     EXPECT_EQ(holders_of(c, "t"), numbers{0});
     EXPECT_FALSE(drop_all(c, 0, "t"));
+    c.advance(10s);
     EXPECT_FALSE(directory_at(c, 0).has_terms());
     EXPECT_EQ(matches::status(c, 0).at("detects_failures"), false);
 }
@@ -358,6 +359,29 @@ TEST(kept_spaces, bring_the_rights_of_a_removed_member_to_a_holder) {
     for (int k = 0; k < 12; ++k) EXPECT_TRUE(c.node(5).body()->spaces.holds(tenant(k))) << k;
 }
 
+TEST(kept_spaces, come_to_an_heir_that_is_killed_at_any_moment) {
+    for (int k = 0; k < 8; ++k) {
+        tenants c(3, seed(50 + std::uint64_t(k)));
+        for (std::size_t const i : {0, 1}) matches::edit(c, i, "t", [](matches::board& b) { b.coins.deposit(5); });
+        c.advance(2s);
+        auto const lost = c.node(0).id();
+        c.kill(0);
+        c.advance(10s);
+        c.node(2).remove(dunlin::hex_of(lost), [](error_code) {});
+        auto const has_ended = [&] { return c.node(2).body()->members.links()->departures.estate().has_value(); };
+        ASSERT_TRUE(c.time().run_until(has_ended, 20s));
+        c.advance(k * k * 20us);
+        c.kill(2);
+        c.restart(2);
+        c.advance(20s);
+        EXPECT_TRUE(c.node(2).body()->spaces.holds("t")) << k;
+        c.stop(2);
+        c.restart(2);
+        c.advance(1s);
+        EXPECT_FALSE(has_ended()) << k;
+    }
+}
+
 TEST(kept_spaces, survive_a_crash_after_each_step_of_a_rollout) {
     for (std::size_t const size : {3, 5}) {
         platform c(seed(11), disposable, shards(2, 3));
@@ -432,10 +456,13 @@ TEST(kept_spaces, go_with_the_last_node_that_has_opened_them) {
     tenants c(4, seed(16));
     auto const second = c.begin_with(3).back();
     EXPECT_EQ(billed(c, second, "t"), 7);
-    ASSERT_FALSE(drop_all(c, 0, "t"));
-    c.advance(5s);
-    EXPECT_EQ(holders_of(c, "t"), (numbers{1, 2, 3}));
-    ASSERT_FALSE(drop_all(c, second, "t"));
+    auto const refusal = matches::drop(c, 0, "t", drop_options().copies_left(0));
+    EXPECT_EQ(refusal, dunlin::node_errc::bad_call);
+    EXPECT_NE(refusal.message().find("everywhere"), std::string::npos);
+    EXPECT_EQ(billed(c, 0, "t"), 7);
+    ASSERT_FALSE(matches::drop(c, 0, "t"));
+    ASSERT_FALSE(matches::drop(c, second, "t", drop_options().copies_left(0)));
+    EXPECT_EQ(holders_of(c, "t"), numbers());
     EXPECT_EQ(billed(c, 0, "t"), 0);
     c.advance(10s);
     EXPECT_EQ(holders_of(c, "t"), numbers{0}) << "the number has ended with the space";
@@ -449,8 +476,8 @@ TEST(kept_spaces, go_if_two_nodes_drop_at_once_or_the_copies_are_on_their_way) {
         ask_for(c, 0, "t", 4);
         ask_for(c, 1, "t", 4);
         c.advance(k * k * 4ms);
-        matches::begin_drop(c, 0, "t", drop_options().copies_left(0));
-        matches::begin_drop(c, 1, "t", drop_options().copies_left(0));
+        matches::begin_drop(c, 0, "t", drop_options().everywhere());
+        matches::begin_drop(c, 1, "t", drop_options().everywhere());
         expect_no_trace(c);
     }
 }
@@ -459,6 +486,8 @@ TEST(kept_spaces, go_at_members_that_were_away_and_spare_a_later_space) {
     for (bool const is_cut_off : {false, true}) {
         tenants c(4, seed(17));
         c.begin_with(4);
+        for (std::size_t const i : {1, 2}) bill(c, i, "t", 1);
+        ASSERT_FALSE(matches::close(c, 2, "t"));
         is_cut_off ? c.partition({0, 1}, {2, 3}) : (c.crash(2), c.stop(3));
         ASSERT_FALSE(drop_all(c, 0, "t"));
         ask_for(c, 0, "t", 4);
@@ -469,8 +498,30 @@ TEST(kept_spaces, go_at_members_that_were_away_and_spare_a_later_space) {
         c.advance(2min);
         EXPECT_EQ(copies_of(c, "t"), 4U);
         for (std::size_t i = 0; i < 4; ++i) EXPECT_EQ(billed(c, i, "t"), 100) << i;
-        EXPECT_TRUE(directory_at(c, 0).terms_of("t").dropped.empty());
     }
+}
+
+TEST(kept_spaces, go_at_a_member_that_has_opened_them_while_it_was_cut_off) {
+    tenants c(3, seed(22));
+    c.begin_with(1);
+    c.partition({0, 1}, {2});
+    c.node(2).space("t");
+    ASSERT_FALSE(drop_all(c, 1, "t")) << "this node has had no copy";
+    c.advance(3min);
+    c.heal();
+    c.advance(1min);
+    expect_no_trace(c);
+}
+
+TEST(kept_spaces, go_if_a_file_of_the_last_release_says_so) {
+    tenants c(2, seed(23));
+    c.begin_with(2);
+    auto& directory = directory_at(c, 0);
+    auto const stay = directory.copies("t").at(c.node(1).id()).kept_for;
+    directory.change_terms("t", [stay](dunlin::holder_entry& e) { e.dropped.insert(stay), e.copies = 0; });
+    c.advance(10s);
+    EXPECT_FALSE(directory.copies("t").contains(c.node(1).id()) &&
+                 directory.copies("t").at(c.node(1).id()).kept_for == stay);
 }
 
 TEST(kept_spaces, that_were_dropped_hold_up_no_removal) {
@@ -574,6 +625,62 @@ void random_history(std::uint64_t of_seed) {
         for (auto const& [space, coins] : of_node) spendable[space] += coins;
     for (auto const& [space, coins] : spendable) expect_to_spend(c, holders_of(c, space).at(0), space, coins);
     for (auto const& [space, total] : totals) EXPECT_EQ(billed(c, any(), space), total) << space;
+}
+
+/// A tenant is deleted again and again, while members are away or are killed. Each incarnation gets points only after
+/// all have heard of it, and its first point right after the drop.
+void random_drops(std::uint64_t of_seed) {
+    constexpr std::size_t nodes = 4;
+    tenants c(nodes, of_seed);
+    std::mt19937_64 dice(of_seed);
+    long total = 0;
+    for (int round = 0; round < 6 && !testing::Test::HasFailure(); ++round) {
+        SCOPED_TRACE("round " + std::to_string(round));
+        if (dice() % 2) ask_for(c, dice() % nodes, "t", std::uint32_t(1 + dice() % nodes));
+        for (auto k = 1 + dice() % 3; k; --k, ++total) bill(c, dice() % nodes, "t", 1);
+        c.advance(dice() % 3000 * 1ms);
+        auto const by = dice() % nodes, other = (by + 1 + dice() % (nodes - 1)) % nodes;
+        switch (dice() % 5) {
+        case 0:
+            c.partition({other}, {});
+            break;
+        case 1:
+            c.crash(other);
+            break;
+        case 2:
+            c.node(other).space("t");
+            break;
+        default:
+            break;
+        }
+        auto const result = matches::begin_drop(c, by, "t", drop_options().everywhere());
+        bool const is_killed = dice() % 3 == 0;
+        if (is_killed) {
+            c.advance(dice() % 30'000 * 1us);
+            c.crash(by);
+        } else {
+            ASSERT_TRUE(c.time().run_until([&] { return result->has_value(); }, 5s));
+            ASSERT_FALSE(**result);
+            bill(c, by, "t", total = 1000);
+        }
+        c.advance(dice() % 40 * 1s);
+        c.heal();
+        for (std::size_t i = 0; i < nodes; ++i)
+            if (!c.running(i)) c.restart(i);
+        c.advance(1min);
+        for (std::size_t i = 0; i < nodes; ++i) billed(c, i, "t");
+        c.advance(5s);
+        if (is_killed && (result->has_value() || billed(c, by, "t") == 0)) total = 0;
+        for (std::size_t i = 0; i < nodes; ++i) EXPECT_EQ(billed(c, i, "t"), total) << i;
+        for (std::size_t i = 1; i < nodes; ++i)
+            if (dice() % 2) { EXPECT_FALSE(matches::drop(c, i, "t")); }
+    }
+}
+
+TEST(kept_spaces, go_for_good_in_a_random_history) { random_drops(seed(24)); }
+
+TEST(heavy_kept_spaces, go_for_good_in_random_histories) {
+    for (std::uint64_t k = 0; k < 60 && !HasFailure(); ++k) random_drops(seed(200 + k));
 }
 
 TEST(kept_spaces, lose_nothing_in_a_random_history) { random_history(seed(19)); }

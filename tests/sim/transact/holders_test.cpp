@@ -117,11 +117,10 @@ TEST(a_backlog, goes_with_the_last_replica_of_its_space) {
     ASSERT_FALSE(figures(c, c.holder).backlogs.empty());
     for (auto const i : c.others) c.restart(i);
     std::vector<error_code> results;
-    for (auto const i : {c.holder, c.others[0], c.others[1]})
-        c.node(i).space("match").drop(dunlin::drop_options().copies_left(0),
-                                      [&](error_code ec) { results.push_back(ec); });
+    c.node(c.holder).space("match").drop(dunlin::drop_options().everywhere(),
+                                         [&](error_code ec) { results.push_back(ec); });
     c.advance(2min);
-    EXPECT_EQ(results, std::vector<error_code>(3));
+    EXPECT_EQ(results, std::vector<error_code>(1));
     EXPECT_TRUE(figures(c, c.holder).backlogs.empty());
     EXPECT_EQ(add(c, c.holder, "match", 0), 0);
 }

@@ -297,7 +297,7 @@ std::int64_t coins_in_match(cluster& c, std::size_t i) {
 std::vector<error_code> drop_match(cluster& c, std::size_t nodes) {
     std::vector<error_code> results;
     auto const note = [&](error_code ec) { results.push_back(ec); };
-    for (std::size_t i = 0; i < nodes; ++i) c.node(i).space("match").drop(dunlin::drop_options().copies_left(0), note);
+    for (std::size_t i = 0; i < nodes; ++i) c.node(i).space("match").drop(dunlin::drop_options().everywhere(), note);
     EXPECT_TRUE(c.time().run_until([&] { return results.size() == nodes; }, 2min));
     return results;
 }
@@ -329,14 +329,31 @@ TEST(transactions, end_with_the_last_replica_of_their_space) {
             create_in_match(c, 0, 5);
             for (std::size_t i = 0; i < holders; ++i) c.node(i).space("match");
             c.advance(age + 200ms);
+            auto const began = c.time().now();
             EXPECT_EQ(drop_match(c, holders), std::vector<error_code>(holders));
+            EXPECT_LT(c.time().now() - began, 1s);
             EXPECT_EQ(failure_of([&] { create_in_match(c, 0, 1); }), "");
             EXPECT_EQ(coins_in_match(c, 0), 1);
             EXPECT_FALSE(has_alarm(c, 0, "all its commits"));
         }
 }
 
-TEST(transactions, outlast_a_drop_that_leaves_a_holder_or_has_no_majority) {
+TEST(transactions, of_a_deleted_space_never_reach_a_node_that_comes_later) {
+    for (auto const after : {0s, 5s, 11s, 30s}) {
+        voting_cluster c(3, seed(19));
+        create_in_match(c, 0, 5);
+        c.node(1).space("match").drop(dunlin::drop_options().everywhere(), [](error_code ec) { EXPECT_FALSE(ec); });
+        c.advance(after + 1s);
+        auto const late = c.add();
+        c.restart(late);
+        EXPECT_EQ(failure_of([&] { create_in_match(c, late, 1); }), "");
+        c.advance(20s);
+        for (std::size_t i = 0; i < c.size(); ++i) EXPECT_EQ(coins_in_match(c, i), 1) << i;
+        EXPECT_TRUE(figures(c, 0).backlogs.empty());
+    }
+}
+
+TEST(transactions, outlast_a_drop_that_has_no_majority) {
     voting_cluster c(3, seed(9));
     for (std::size_t i = 0; i < 2; ++i) c.node(i).space("match");
     c.advance(5s);
@@ -349,7 +366,6 @@ TEST(transactions, outlast_a_drop_that_leaves_a_holder_or_has_no_majority) {
     c.heal();
     c.restart(1);
     c.advance(1min);
-    EXPECT_FALSE(drop_match(c, 1).at(0));
     c.run(1, [](dunlin::node& n) { return n.space("match").create<purse>("b", [](purse&) {}); });
     c.advance(1min);
     EXPECT_EQ(coins_in_match(c, 1), 5);

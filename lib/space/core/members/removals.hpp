@@ -39,6 +39,7 @@ public:
     struct record {
         node_id heir{};
         std::map<node_id, std::string> answers, ends;
+        bool has_estate = false;
     };
     enum class step { none, know, tell, end };
 

@@ -78,21 +78,22 @@ inline std::chrono::seconds time_of_identity(std::uint64_t identity) {
 }
 
 /// Says that a node holds a space (lib/node/membership/space_directory.hpp).
-struct holder_entry {              // object key: the node id, and a hash of the space's name, both in hex
-    latest<std::string> space;     // empty in the entry that says that the node has listed all its spaces
-    latest<std::uint64_t> stay;    // random, and never 0; new each time that the node takes the space
-    latest<std::int64_t> since_ms; // when it did that, if the space had other holders; 0 once it has their data
-    latest<std::int64_t> began_ms; // when it did that, if it is disposable and knew no other holder
-    /// Not 0 if the program of the node has not opened the space: the stay of a node that had (space_keeper.hpp).
-    latest<std::uint64_t> kept_for;
+struct holder_entry {               // object key: the node id, and a hash of the space's name, both in hex
+    latest<std::string> space;      // empty in the entry that says that the node has listed all its spaces
+    latest<std::uint64_t> stay;     // random, and never 0; new each time that the node takes the space
+    latest<std::int64_t> since_ms;  // when it did that, if the space had other holders; 0 once it has their data
+    latest<std::int64_t> began_ms;  // when it did that, if it is disposable and knew no other holder
+    latest<std::uint64_t> kept_for; // a stay; not 0 if the program of the node has not opened the space
+    /// Tells the spaces of one name apart. In the terms: each copy with a lower number must be deleted.
+    maximum<std::uint64_t> incarnation;
 
     // Only in the terms of the space, whose key has "/" in place of the node id:
     latest<std::uint32_t> copies, least; // what a program and the library have asked for, or 0
     set<std::string> declined;           // hex ids of the members that have dropped it
-    set<std::uint64_t> dropped;          // the copies that are kept for these stays must be deleted
+    set<std::uint64_t> dropped;          // only in files of 0.6: the copies for these stays must be deleted
 };
-DUNLIN_OBJECT_AS("dunlin.holder", holder_entry, space, stay, since_ms, began_ms, kept_for, copies, least, declined,
-                 dropped)
+DUNLIN_OBJECT_AS("dunlin.holder", holder_entry, space, stay, since_ms, began_ms, kept_for, incarnation, copies, least,
+                 declined, dropped)
 
 /// What the program of a node declares (lib/node/node_program.hpp). The node writes this object itself.
 struct program_entry { // object key: the node id in hex
@@ -112,8 +113,9 @@ struct removed_entry {                             // object key: the id of the 
     latest<std::string> heir;                      // hex id of the node that gets the removed node's rights to spend
     map<std::string, latest<std::string>> answers; // node id in hex -> its progress in this removal (removals.hpp)
     map<std::string, latest<std::string>> ends;    // id of the heir -> final list of the removed node's entries
+    flag has_estate; // the heir has yet to take the named spaces in which the node may have had rights
 };
-DUNLIN_OBJECT_AS("dunlin.removed", removed_entry, heir, answers, ends)
+DUNLIN_OBJECT_AS("dunlin.removed", removed_entry, heir, answers, ends, has_estate)
 
 /// Records that a node is silent: the other nodes have no link to it. The record is erased when the node is back.
 struct silent_entry { // object key: the node id in hex
