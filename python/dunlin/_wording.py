@@ -21,6 +21,7 @@ PHRASES = {
     "or use DUNLIN_OBJECT_AS": "or give it another name, as in class Page(dunlin.Object, name=...)",
     "with dunlin::sharded_in": "with sharded=",
     "drop_options().copies_left(0)": "copies_left=0",
+    "drop_options().everywhere()": "everywhere=True",
     "this struct cannot be used": "this class cannot be used",
     "name FILE by options.key_file or": "pass it as key_file, or set",
     "use a dunlin::counter, or give the struct a dunlin::transactional member": "use a dunlin.Counter, or make the class transactional",

@@ -118,7 +118,7 @@ def test_one_call_deletes_a_tenant_at_all_nodes(pair, is_transactional):
     a.space("tenant").create(Login, "1", email="old")
     old = b.space("tenant")
     eventually(old.all(Login).count)
-    with pytest.raises(dunlin.BadCall, match=r"drop\(everywhere=True\)"):
+    with pytest.raises(dunlin.BadCall, match="pass everywhere=True"):
         a.space("tenant").drop(copies_left=0)
     a.space("tenant").drop(everywhere=True)
     with pytest.raises(dunlin.Stopped):

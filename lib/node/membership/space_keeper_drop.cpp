@@ -85,8 +85,7 @@ awaitable<void> space_keeper::require_no_other_program(std::string space) {
         throw boost::system::system_error(reworded(
             node_errc::bad_call,
             "the space '" + printable(space) + "' was not dropped, because the node " + node_.members.name_of(*other) +
-                " has opened it too; to delete it at all nodes, call drop(everywhere=True), or in C++ pass "
-                "drop_options().everywhere()"));
+                " has opened it too; to delete it at all nodes, pass drop_options().everywhere() to drop()"));
 }
 
 awaitable<void> space_keeper::drop_everywhere(std::string space, std::function<bool()> is_open,

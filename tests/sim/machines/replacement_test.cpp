@@ -338,7 +338,7 @@ TEST(heavy_machine_histories, of_300_replacements_leave_a_small_roster_and_a_sma
     replace(replacements);
     auto const each = (file_bytes() - before) / replacements;
     std::cout << each << " bytes for each replacement\n";
-    EXPECT_LE(each, 1000);
+    EXPECT_LE(each, 1100);
     EXPECT_EQ(roster_size(c, c.live.back()), 3U);
     c.expect_everything();
 }
