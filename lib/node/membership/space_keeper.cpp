@@ -84,7 +84,9 @@ std::size_t space_keeper::keep_commits(std::string const& space) {
 void space_keeper::store_request(std::string const& space) {
     auto const found = requests_.find(space);
     if (found == requests_.end() || dropping_.contains(space) || !node_.members.links()) return;
-    if (!node_.spaces.holds(space) || directory().is_dropped(self(), space)) return void(requests_.erase(found));
+    bool const is_dropped = directory().is_dropped(self(), space);
+    if (is_dropped && directory().is_pending(space)) return; // the request may be for a later space
+    if (is_dropped || !node_.spaces.holds(space)) return void(requests_.erase(found));
     auto const& terms = directory().terms_of(space);
     auto const asked = found->second;
     bool const may_differ = asked.copies != terms.copies || !directory().is_current();

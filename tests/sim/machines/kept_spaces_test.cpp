@@ -513,6 +513,16 @@ TEST(kept_spaces, go_at_a_member_that_has_opened_them_while_it_was_cut_off) {
     expect_no_trace(c);
 }
 
+TEST(kept_spaces, get_the_number_that_is_asked_for_right_after_a_deletion) {
+    tenants c(3, seed(25));
+    c.begin_with(3);
+    matches::begin_drop(c, 0, "t", drop_options().everywhere());
+    ASSERT_TRUE(c.time().run_until([&] { return !c.node(1).body()->spaces.holds("t"); }, 5s));
+    ask_for(c, 1, "t", 3);
+    c.advance(10s);
+    EXPECT_EQ(copies_of(c, "t"), 3U);
+}
+
 TEST(kept_spaces, go_if_a_file_of_the_last_release_says_so) {
     tenants c(2, seed(23));
     c.begin_with(2);
