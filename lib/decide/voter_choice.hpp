@@ -6,8 +6,8 @@
 //   - One that leaves is dropped. So are those that do not answer, if the others would be no majority without it.
 //   - Within one disk, the vote moves as soon as its voter pauses or does not answer.
 //   - A member on probation only gets the vote of one that goes, or makes an even number odd. It gives the vote up as
-//     soon as a proven member can take it. It does not vote beside a single proven voter, which would then depend on
-//     it. When no proven member is left, three on probation vote.
+//     soon as a proven member can take it. It is never the second of two voters beside a proven one.
+//   - With three disks, fewer voters become three, unless exactly one disk is proven: that one could not decide alone.
 //   - Disposable machines do not go from one voter to two, because the loss of either would stop them for good.
 #pragma once
 #include "proposal.hpp"
