@@ -11,13 +11,13 @@ using boost::asio::use_awaitable;
 /// Any other function under the lock may run again, and would push its job each time.
 std::string threaded_queue::pushed(function_view<std::string(job_queue const&)> push) const {
     auto const at = db_.get();
-    if (at->is_in_atomic() || (transaction_mark::now() && at->has_lock())) return push(queue_);
+    if (at->is_in_atomic(at->main()) || (transaction_mark::now() && at->has_lock())) return push(queue_);
     std::string id;
     if (auto const run = at->transaction()) {
         node_thread::access const locked(*at, true);
         return push(queue_.within(run));
     }
-    at->with_room([&] { id = push(queue_); });
+    at->with_room(at->main(), [&] { id = push(queue_); });
     return id;
 }
 

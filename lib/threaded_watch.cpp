@@ -289,10 +289,10 @@ awaitable<void> call_for_each(std::shared_ptr<watch_source> source, std::shared_
 }
 } // namespace
 
-any_watch::any_watch(link const& db, struct_ops const& type, char const* home, std::optional<std::string_view> key,
-                     object_watch::when w)
-    : db_(db), source_(begun(db, [&](node& n) -> std::unique_ptr<watch_source> {
-          query_builder const all(n.scope().of_program(home), type);
+any_watch::any_watch(link const& db, space const& in, struct_ops const& type, char const* home,
+                     std::optional<std::string_view> key, object_watch::when w)
+    : db_(db), source_(begun(db, [&](node&) -> std::unique_ptr<watch_source> {
+          query_builder const all(in.scope().of_program(home), type);
           std::optional<std::string> const one(key);
           if (!home) return std::make_unique<in_space>(all, one, w);
           if (w == saved) throw_bad_call("a watch of a sharded type cannot wait for the disk; leave out dunlin::saved");

@@ -50,8 +50,8 @@ namespace blocking {
 class any_watch {
 public:
     /// Without a key, it watches all objects of the type.
-    any_watch(link const& db, struct_ops const& type, char const* home, std::optional<std::string_view> key,
-              object_watch::when w);
+    any_watch(link const& db, space const& in, struct_ops const& type, char const* home,
+              std::optional<std::string_view> key, object_watch::when w);
     any_watch(link const& db, query_builder const& query);
     any_watch(any_watch const&);
     any_watch& operator=(any_watch const&);

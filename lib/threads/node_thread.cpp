@@ -141,7 +141,7 @@ void node_thread::await_threads() {
 
 node_thread::access::access(node_thread& of, bool may_change) : of_(of) {
     if (thread_check::held)
-        throw_bad_call(of_.is_in_atomic()
+        throw_bad_call(of_.has_lock() && atomic_now
                            ? "this call may wait, so it is not possible inside an atomic; make it before or after"
                            : "this call would wait for itself (a deadlock), because it is made by a function or a "
                              "handler that runs under the lock of a node; use the node that run() passes, or make the "
@@ -172,11 +172,11 @@ void node_thread::keep(function_view<void()> f) {
     loop_.turns().require_kept_since(before);
 }
 
-bool node_thread::is_in_atomic() const { return has_lock() && atomic_now == &main_.body()->context(); }
+bool node_thread::is_in_atomic(space const& in) const { return has_lock() && atomic_now == &in.body()->context(); }
 
-void node_thread::with_room(function_view<void()> f) {
+void node_thread::with_room(space const& in, function_view<void()> f) {
     using namespace std::chrono_literals;
-    auto& body = *main_.body();
+    auto& body = *in.body();
     for (std::optional<instant> end;; wait([&](node&) { return rules::pause(main_, 2ms); })) {
         access const locked(*this, true);
         if (!body.overloaded() || body.context().ended()) return f();

@@ -47,10 +47,10 @@ public:
     bool has_lock() const { return thread_check::held == threads_->lock.get(); }
     /// Calls f under the lock, which this thread may have already.
     void locked(function_view<void()> f);
-    /// True if this thread runs the function of an atomic in `main`.
-    bool is_in_atomic() const;
+    /// True if this thread runs the function of an atomic in that space.
+    bool is_in_atomic(space const& in) const;
     /// Calls f under the lock. If the disk is behind, it first waits for up to ten seconds.
-    void with_room(function_view<void()> f);
+    void with_room(space const& in, function_view<void()> f);
     /// See blocking::call().
     void call(function_view<void(node&)> f);
 

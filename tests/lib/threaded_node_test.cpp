@@ -33,6 +33,35 @@ struct journal {
 };
 DUNLIN_OBJECT(journal, latest)
 
+TEST(threaded_node, reaches_named_spaces_from_any_thread) {
+    dunlin::test::temporary_folder const folder;
+    threaded_node const db(dunlin::options().data(folder.file()));
+    auto const append = [](journal& j) { j.latest.push_back(1); };
+    auto const tenant = db.space("tenant");
+    auto const changes = tenant.watch<journal>();
+    on_four_threads([&](unsigned) { db.space("tenant").change<journal>("a", append); });
+    EXPECT_EQ(changes.next()->key(), "a");
+    EXPECT_EQ(tenant.get<journal>("a")->latest.size(), 4U);
+    EXPECT_EQ(tenant.all<journal>().count(), 1U);
+    EXPECT_FALSE(db.find<journal>("a"));
+
+    auto const undone = [&] {
+        tenant.change<journal>("b", append);
+        db.change<journal>("b", append);
+    };
+    EXPECT_THROW(tenant.atomic(undone), boost::system::system_error) << "an atomic has one space";
+    EXPECT_FALSE(tenant.find<journal>("b"));
+
+    tenant.close();
+    EXPECT_THROW(tenant.find<journal>("a"), boost::system::system_error);
+    EXPECT_TRUE(db.space("tenant").find<journal>("a"));
+    std::thread([all = db.space("tenant").all<journal>(), &db] {
+        db.space("tenant").drop(dunlin::drop_options().everywhere());
+    }).join();
+    EXPECT_FALSE(db.space("tenant").find<journal>("a"));
+    EXPECT_THROW(db.drop(), boost::system::system_error);
+}
+
 TEST(threaded_node, a_list_of_mostly_markers_keeps_its_values_and_cursors_in_files_and_snapshots) {
     dunlin::test::temporary_folder const folder;
     int next = 0;
