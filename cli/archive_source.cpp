@@ -4,6 +4,7 @@
 #include <dunlin/net/system.hpp>
 #include <iostream>
 #include <regex>
+#include <thread>
 
 namespace cli {
 
@@ -127,6 +128,28 @@ part_reader parts_of_source(call const& c, std::string const& source, std::strin
         read_in_pieces(restored.file, [&](dunlin::bytes_view piece) { take(piece, restored.head); });
         ended(restored.head);
     };
+}
+
+call before_earlier_restore(call c, connection& node) {
+    if (c.words.size() < 3 || !is_archive(c.words[2]) || c.has("--at")) return c;
+    auto const began = node.json({"restore", c.words[1], "ask"});
+    if (!began.is_null()) c.options.emplace("--at", plain_text(began));
+    return c;
+}
+
+void replace_lost_in_archive(connection& node) {
+    if (auto const problem = renew_archive(node, false); !problem.empty())
+        throw std::runtime_error("no object was written; repeat the command. It has failed because of " + problem);
+}
+
+std::string renew_archive(connection& node, bool deletes_older) {
+    auto archive = node.json({"archive", deletes_older ? "delete" : "renew"});
+    for (progress shown; !archive.is_null() && archive.at("renewing") == true;
+         archive = node.json({"archive", "report"})) {
+        shown.show("making a new base of the archive");
+        std::this_thread::sleep_for(milliseconds(100));
+    }
+    return archive.is_null() ? "" : plain_text(archive.at("problem"));
 }
 
 /// A time without an offset is refused, because a wrong guess would restore the wrong hour.

@@ -24,4 +24,12 @@ archive_findings const& found_in_archive();
 /// Such as 2027-01-05T03:00:00Z, 2027-01-05 04:00+01:00, or 15m for so long ago. Throws wrong_arguments.
 std::chrono::milliseconds read_time(std::string const& text, std::chrono::milliseconds now);
 
+/// For a restore of lost data, whose arguments are a node, a space and a source. If an earlier restore has not ended,
+/// the result reads an archive as it was before that one.
+call before_earlier_restore(call c, connection& node);
+/// Call it before such a restore writes. It throws unless the archive has given the lost data up.
+void replace_lost_in_archive(connection& node);
+/// Lets the cluster make a new base, if it has an archive, and waits for that. Returns the problem, or an empty text.
+std::string renew_archive(connection& node, bool deletes_older);
+
 } // namespace cli

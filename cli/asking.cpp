@@ -147,7 +147,7 @@ void connection::explain_unknown_type(std::vector<std::string> const& question, 
             names += (names.empty() ? "" : ", ") + (shown > shown_max ? "and more" : name);
     }
     answer.text = error + (": the space '" + asked->first + "' has no such type as '" + asked->second + "'. ") +
-                  (names.empty() ? "It has no types yet; --space names another space" : "Its types are " + names);
+                  (names.empty() ? "It has no types yet" : "Its types are " + names) + "; --space names another space";
     auto const sharded = json_of({"sharded"});
     if (!sharded.is_object()) return;
     for (auto const& one : sharded.get_object()) {

@@ -1,4 +1,5 @@
 // Cluster: the commands about nodes, their keys and their files.
+#include "archive_source.hpp"
 #include "copy.hpp"
 #include "stopped_files.hpp"
 #include <boost/json.hpp>
@@ -223,17 +224,12 @@ static bool may_delete_archived(call const& c, connection& node) {
 
 /// Deletes the purged data from the archive, or says how long it stays there.
 static void purge_archive(call const& c, connection& node, json::object& report) {
-    auto archive = node.json({"archive", c.has("--archive") ? "delete" : "report"});
+    auto const archive = node.json({"archive", "report"});
     if (archive.is_null()) return;
-    for (progress shown; c.has("--archive") && archive.at("renewing") == true;
-         archive = node.json({"archive", "report"})) {
-        shown.show("making and checking a new base");
-        std::this_thread::sleep_for(std::chrono::milliseconds(100));
-    }
-    if (c.has("--archive") && archive.at("problem") != "")
+    if (auto const problem = c.has("--archive") ? renew_archive(node, true) : ""; !problem.empty())
         throw std::runtime_error("the members have purged their files, but the archive still has the data; repeat the "
                                  "command with --follow. " +
-                                 plain_text(archive.at("problem")));
+                                 problem);
     auto const kept = std::chrono::seconds(archive.at("keep_seconds").to_number<std::int64_t>());
     auto const until = dunlin::time_text(
         dunlin::machine_clock().wall_now() + kept +

@@ -77,6 +77,10 @@ int trust_files(call const& c);
 int jobs(call const& c);
 int retry_job(call const& c);
 int start_jobs(call const& c);
+// spaces.cpp
+int list_spaces(call const& c);
+int restore_space(call const& c);
+int drop_space(call const& c);
 // shards.cpp
 int shards(call const& c);
 int list_sharded(call const& c);

@@ -123,6 +123,7 @@ int drop_sharded(call const& c) {
     auto const until = std::chrono::steady_clock::now() + std::chrono::seconds(30);
     auto node = c.connect();
     auto all = node.json({"sharded", c.words[1], c.has("--force") ? "drop-data" : "drop"});
+    node.json({"restore", c.words[1], "end"});
     json::array awaited;
     for (progress shown; all.as_object().contains(c.words[1]); all = node.json({"sharded"})) {
         auto const& one = all.at(c.words[1]);

@@ -177,8 +177,10 @@ public:
         if (order_.approves && !order_.approves(plan_)) return result_;
         if (!order_.approves)
             std::cerr << "Read " << result_.objects << " objects; " << to_create_ << " are to be written.\n";
-        if (!to_create_ && to_prune_.empty()) return result_;
-        check();
+        bool const has_work = to_create_ || !to_prune_.empty();
+        if (has_work) check();
+        if (order_.before_writing) order_.before_writing();
+        if (!has_work) return result_;
         apply();
         std::cerr << "Wrote " << result_.created << " objects. Comparing the result.\n";
         compare();

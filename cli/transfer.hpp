@@ -29,6 +29,7 @@ struct transfer_order {
     std::function<void(stored_object const&)> sees_target{}; // each object of the type, also with `keys`
     std::function<bool(stored_object const&)> spares{};      // this object of the source stays as the target has it
     std::function<bool()> swaps_values{};                    // some objects need unique values of others in the plan
+    std::function<void()> before_writing{}; // called after the checks, also if there is nothing to write
 };
 
 struct transfer_result {

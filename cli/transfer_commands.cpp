@@ -66,11 +66,14 @@ int fill_emptied(call const& c, connection& node, std::chrono::milliseconds made
     auto const takes = [&](stored_object const& o) {
         return emptied.contains(dunlin::sharding::shard_of_key(o.key, count));
     };
-    auto const r =
-        transfer(c, {{parts_of_source(c, c.words[2], name), only_space(name, name)}, name, takes, c.has("--replace")});
+    transfer_order order{
+        {parts_of_source(c, c.words[2], name), only_space(name, name)}, name, takes, c.has("--replace")};
+    order.before_writing = [&] { replace_lost_in_archive(node); };
+    auto const r = transfer(c, order);
     if (r.missing)
         return report_transfer(c, r, false, std::to_string(r.missing) + " objects are missing. Repeat the command.");
     node.json({"sharded", name, "restored"});
+    node.json({"restore", name, "end"});
     auto const kept = r.different
                           ? " " + std::to_string(r.different) +
                                 " were there already, and keep their other values; --again --replace changes that."
@@ -136,10 +139,11 @@ int copy_type(call const& c) {
                        "'." + more);
 }
 
-int restore_shards(call const& c) {
-    auto const &name = c.words[1], &backup = c.words[2];
+int restore_shards(call const& given) {
     catch_interrupts();
-    auto node = c.connect();
+    auto node = given.connect();
+    auto const c = before_earlier_restore(given, node);
+    auto const &name = c.words[1], &backup = c.words[2];
     await_removed_holders(node, c);
     auto state = ask_about_sharded(node, c);
     if (state["holders_away"] != 0)
@@ -157,6 +161,7 @@ int restore_shards(call const& c) {
         throw std::runtime_error("no shard of '" + name + "' is lost, so nothing was changed." + more);
     }
     if (state["without_holder"] != 0) node.json({"shards"}); // fails if this node cannot refound them
+    node.json({"restore", name, "begin"});
     node.json({"sharded", name, "restoring"});
     try {
         return fill_emptied(c, node, made);

@@ -10,7 +10,7 @@ namespace dunlin {
 class space_options {
 public:
     /// So many disks keep the space, from 1 to 9, even if their programs do not open it. The cluster stores the
-    /// number. By default it stays as it is: three on disposable machines, and otherwise nothing is kept.
+    /// number. By default it stays as it is, and a new space has three.
     space_options& copies(std::uint32_t count) {
         copies_ = count;
         return *this;

@@ -2,7 +2,8 @@
 //
 // A caller waits until the archive has all that its space had at the call. That includes the causes of the change,
 // whoever has made them. A transaction or a unique value also has causes in the decisions, and a restore leaves out
-// each commit after an incomplete one. So in a cluster with decisions, the caller waits for all spaces of all nodes.
+// each commit after an incomplete one. And the parent of an object may be in another shard. So in a cluster with
+// decisions or shards, the caller waits for all spaces of all nodes.
 // Threads  Used only on the executor of the node.
 #pragma once
 #include "shipper.hpp"

@@ -188,6 +188,31 @@ void base_maker::require_all_shards(draft const& work) const {
     }
 }
 
+/// The members may have begun a lost space or shard again. The archive keeps its earlier data until a restore of that
+/// begins to write. From then on, the two must not be merged.
+void base_maker::handle_losses(draft& work, bool forgets_lost) const {
+    auto* const links = parts_.node.members.links();
+    auto const loss_of = [&](std::string const& space) {
+        return links ? links->lines.directory().terms_of(space).loss : space_loss::none;
+    };
+    std::erase_if(work.held, [&](auto const& one) { return loss_of(one.first) == space_loss::lost; });
+    for (auto const& [space, holders] : work.held) {
+        auto const shard = read_shard_name(space);
+        auto const& common = parts_.node.members.catalog().of(shard ? shard->first : "").common;
+        bool const is_emptied = shard && common.emptied.contains(shard->second) && !common.is_dropped;
+        if (!is_emptied && loss_of(space) == space_loss::none) continue;
+        auto const before = work.previous->spaces.find(space);
+        auto const continues = [&](auto const& one) { return one.second.has.shares_history_with(before->second.has); };
+        if (before != work.previous->spaces.end() && std::ranges::any_of(holders, continues)) continue;
+        if (is_emptied && !common.is_restoring && !common.is_restored && !forgets_lost &&
+            !work.previous->spaces.empty())
+            throw failure(
+                "it has the lost data of the shard '" + printable(space) +
+                "'; bring that back with `dunlin shards restore`, or give it up with `dunlin purge --archive`");
+        if (!holders.empty()) work.made.replaced[space] = work.made.name.mark;
+    }
+}
+
 /// Nothing if no member that has answered has the whole space.
 awaitable<std::optional<space_base>> base_maker::ask_holder(draft const& work, std::string space, extent wanted) {
     auto const& self = parts_.node.file.id();
@@ -272,12 +297,13 @@ awaitable<bool> base_maker::make(bool renews_all, bool forgets_lost) {
     std::set<std::string> done;
     for (int surveys = 1;; ++surveys) {
         co_await ask_members(work);
-        std::vector<std::string> due;
-        for (auto const& one : work.held)
-            if (!done.contains(one.first))
-                due.insert(one.first == deciding::space_name ? due.begin() : due.end(), one.first);
         try {
             if (work.previous) require_all_shards(work);
+            if (work.previous) handle_losses(work, forgets_lost);
+            std::vector<std::string> due;
+            for (auto const& one : work.held)
+                if (!done.contains(one.first))
+                    due.insert(one.first == deciding::space_name ? due.begin() : due.end(), one.first);
             for (auto const& space : due) {
                 co_await add_space(work, space, renews_all);
                 done.insert(space);
@@ -289,6 +315,8 @@ awaitable<bool> base_maker::make(bool renews_all, bool forgets_lost) {
         co_await parts_.tasks.sleep(1s);
     }
     for (auto const& n : work.silent) note_absent(work, n);
+    if (work.previous) work.made.replaced.merge(std::map(work.previous->replaced));
+    std::erase_if(work.made.replaced, [&](auto const& one) { return one.second <= work.made.first_mark(); });
     work.made.follows_gap = work.made.follows_gap || shipper_.needs_base();
     work.made.shard_copies = parts_.shard_copies();
     if (work.previous && !forgets_lost)

@@ -72,6 +72,7 @@ private:
     awaitable<void> add_space(draft& work, std::string space, bool renews);
     void note_absent(draft& work, node_id const& n) const;
     void require_all_shards(draft const& work) const;
+    void handle_losses(draft& work, bool forgets_lost) const;
     awaitable<bool> finish(manifest made);
 
     awaitable<space_base> copy(space_order order);

@@ -40,7 +40,7 @@ bool is_same_service(std::set<std::string> const& a, std::set<std::string> const
 std::uint32_t archive_parts::copies_of(std::string const& space) const {
     auto* const links = node.members.links();
     return std::max(node.spaces.restored_copies(space).value_or(0),
-                    links ? links->lines.directory().terms_of(space).wanted(false) : 0);
+                    links ? links->lines.directory().terms_of(space).asked() : 0);
 }
 
 std::map<std::string, std::uint32_t> archive_parts::shard_copies() const {

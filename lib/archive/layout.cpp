@@ -148,6 +148,7 @@ std::string manifest::bytes() const {
     for (auto const& [sharded, copies] : shard_copies) out.bytes(sharded), out.u(copies);
     out.u(members.size());
     for (auto const tag : members) out.u(tag);
+    for (auto const& [space, mark] : replaced) out.bytes(space), out.u(mark);
     return out.take();
 }
 
@@ -169,6 +170,10 @@ std::optional<manifest> manifest::read(manifest_name const& name, bytes_view byt
         found.shard_copies[sharded] = read_shard_count(in);
     }
     for (auto n = in.count(); n && in.ok(); --n) found.members.insert(in.u());
+    while (in.ok() && !in.done()) {
+        std::string const space(in.bytes());
+        found.replaced[space] = in.u();
+    }
     return in.ok() ? std::optional(std::move(found)) : std::nullopt;
 }
 

@@ -76,6 +76,8 @@ struct manifest {
     bool follows_gap = false;                  // it has entries that the log will never have
     std::map<std::string, std::uint32_t> shard_copies{}; // see archive_parts::shard_copies()
     std::set<std::uint64_t> members{};                   // by segment_name::uploader
+    /// Lost spaces that were begun again, each with a mark. Their portions in earlier segments no longer count.
+    std::map<std::string, std::uint64_t> replaced{};
 
     /// True if a restore from this base must read the segment.
     bool needs(segment_name const& segment) const;

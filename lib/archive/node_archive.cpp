@@ -60,6 +60,8 @@ void node_archive::connect_parts() {
         if (decoder in(stored_heads); known.read_whole(in)) shipper_.discarded(name, extent::of(known));
     };
     node_.spaces.when_archived = std::bind_front(&node_archive::wait, this);
+    if (!node_.context.settings.archive_read_only())
+        node_.spaces.wants_note_of_job = [this] { return jobs_.expect_note(); };
     if (!node_.context.has_file()) return;
     node_.context.archive_gate = {[this] { return may_found(); }, [this] { return restore_ == restore_stage::partial; },
                                   [this] { return founding_obstacle(); }};
@@ -203,7 +205,8 @@ void node_archive::wait(std::string const& space, nanoseconds patience, archive_
     auto const* const links = node_.members.links();
     bool const has_decisions =
         node_.spaces.holds(deciding::space_name) || (links && links->lines.has_other_holders(deciding::space_name));
-    waits_.add(has_decisions ? std::string() : space, has_decisions, patience, std::move(done));
+    bool const has_causes_elsewhere = has_decisions || !node_.members.catalog().all().empty();
+    waits_.add(has_causes_elsewhere ? std::string() : space, has_causes_elsewhere, patience, std::move(done));
     if (shipper_.has_archived(UINT64_MAX, space)) waits_.look(has_base());
 }
 
@@ -413,6 +416,7 @@ void node_archive::begin_work(bytes_view saved) {
     tasks_.spawn(outbox_.run());
     tasks_.spawn(work());
     tasks_.spawn(watch());
+    if (!node_.context.settings.archive_read_only()) tasks_.spawn(jobs_.run());
 }
 
 /// No generation has the id 0, so save() never writes these numbers.
@@ -443,6 +447,10 @@ awaitable<void> node_archive::await_generation() {
         wake_.set();
         co_await node_.context.tasks.sleep(20ms);
     }
+}
+
+awaitable<void> node_archive::await_ended_jobs() {
+    if (problem().empty()) co_await jobs_.until_erased(3s);
 }
 
 /// A store that is known to fail gets one more chance.

@@ -1,15 +1,15 @@
 // Node archive: the archive as a feature of a node. It exists only with options::archive. It owns the parts, decides
 // when a base is due, and restores the archive where the node would found an empty cluster.
 //
-//   waits, base maker ──▶ shipper ──▶ outbox ──▶ generation ──▶ files, peers
+//   job notes ──▶ waits, base maker ──▶ shipper ──▶ outbox ──▶ generation ──▶ files, peers
 //
 // Its procedures are not those of the node, so that they go on while the node stops.
 // Threads  Used only on the executor of the node.
 //
 // Folder lib/archive/: continuous backups. Read next: docs/internals/archive.md, and shipper.hpp.
 #pragma once
-#include "archive_waits.hpp"
 #include "base_maker.hpp"
+#include "job_notes.hpp"
 
 namespace dunlin {
 
@@ -27,12 +27,15 @@ public:
     /// A short run may stop before it has begun its generation. Only a running node can do that, so its stop waits.
     bool may_begin_generation() const;
     awaitable<void> await_generation();
+    /// A stop waits for these too. Otherwise they would run again after a service has scaled to zero.
+    bool has_ended_jobs() const { return jobs_.are_left(); }
+    awaitable<void> await_ended_jobs();
     /// For a run that does not write to the archive of its file. If it drops a space, the next one makes a new base.
     static void note_drops_without_it(node_parts node);
     void start_without_file();
     void halt();
 
-    /// After a purge: makes a new base of everything. With `deletes_older`, it then checks the base, and deletes all
+    /// Makes a new base of everything. With `deletes_older`, it then checks the base, and deletes all
     /// that is older. Throws if this node does not write to the archive.
     void begin_renewal(bool deletes_older);
     /// Nothing while a renewal runs. Then why the last one has failed, or an empty text.
@@ -58,6 +61,7 @@ private:
     archiving::outbox outbox_{parts_, generation_};
     archiving::shipper shipper_{parts_, generation_, outbox_};
     archiving::archive_waits waits_{parts_, shipper_};
+    archiving::job_notes jobs_{parts_, waits_};
     archiving::base_maker bases_{parts_, generation_, shipper_};
     archiving::wakeup wake_;
 

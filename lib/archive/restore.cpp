@@ -2,6 +2,7 @@
 #include "../../net/system/rare_path.hpp"
 #include "../decide/space_values.hpp"
 #include "../space/own_objects.hpp"
+#include "orphans.hpp"
 #include "restore_plan.hpp"
 
 namespace dunlin::archiving {
@@ -36,9 +37,10 @@ struct replay_step {
     enum class end : std::uint8_t { more, full, done } is = end::more;
     std::uint64_t last_stamp = 0;
     std::optional<failure> problem{};
+    object_names children{}; // that were changed since the given time
 };
 
-replay_step replay_some(space_body& s, replay_order& order) {
+replay_step replay_some(space_body& s, replay_order& order, milliseconds recent) {
     constexpr int entries_at_once = 512;
     replay_step step;
     try {
@@ -52,6 +54,7 @@ replay_step replay_some(space_body& s, replay_order& order) {
                 if (!s.absorb(*e, order.body()))
                     throw failure("an entry of '" + printable(s.name()) + "' is not valid",
                                   failure::cause::damaged_log);
+                if (hybrid_clock::time_of(e->stamp) >= recent) add_children(s, order.body().delta, step.children);
                 step.last_stamp = std::max(step.last_stamp, e->stamp);
             } else {
                 step.is = replay_step::end::done;
@@ -105,6 +108,7 @@ private:
     space_visitor spaces_;
     std::optional<restore_plan> plan_;
     std::set<std::string> lacking_;
+    std::map<std::string, object_names> children_; // by their space
     std::map<std::string, std::uint32_t> shard_copies_;
     restore_report report_;
     std::uint64_t bytes_ = 0, bytes_done_ = 0;
@@ -178,6 +182,11 @@ private:
         for (auto const& name : all)
             if (auto const found = segment_name::read(name); found && base.needs(*found))
                 if (is_needed(name) || followed.insert(found->uploader).second) needed.push_back(name);
+        auto const add = [&](std::string const& name, segment const& content) {
+            auto const mark = segment_name::read(name).value_or(segment_name()).mark;
+            for (auto const& part : content.portions)
+                if (!base.replaced.contains(part.space) || mark >= base.replaced.at(part.space)) plan_->add(part);
+        };
         archive_files::reader log(files_, needed);
         for (std::size_t done = 0; log.has_more(); ++done) try {
                 order_.on_progress("reading the log", double(done) / double(needed.size()));
@@ -191,14 +200,13 @@ private:
                 }
                 if (!content && !is_needed(name)) continue;
                 if (!content) throw damage_of(name);
-                if (is_needed(name))
-                    for (auto const& part : content->portions) plan_->add(part);
+                if (is_needed(name)) add(name, *content);
                 if (!is_needed(content->previous) || std::ranges::binary_search(all, content->previous)) continue;
                 // A cluster that is still running may have written both during the listing.
                 auto const late = co_await files_.read(content->previous);
                 auto const before = late ? segment::read(*late) : std::nullopt;
                 if (!before) throw damage_of(content->previous, "missing");
-                for (auto const& part : before->portions) plan_->add(part);
+                add(content->previous, *before);
             } catch (failure const& e) { note_damage(e); }
     }
 
@@ -249,10 +257,14 @@ private:
         }
         if (planned.base) co_await take_base(name, *planned.base);
         auto const order = std::make_shared<replay_order>(plan_->replay_of(name));
-        auto const replay = [order](space_body& s) { return replay_some(s, *order); };
+        // Older changes have their parents, unless `dunlin health` has said that the archive is behind.
+        auto const replay = [order, recent = plan_->latest() - std::chrono::seconds(30)](space_body& s) {
+            return replay_some(s, *order, recent);
+        };
         for (replay_step step; step.is != replay_step::end::done;) {
             order_.on_progress("applying the changes of '" + printable(name) + "'", -1);
             step = co_await spaces_.ask(name, replay);
+            children_[name].merge(step.children);
             if (step.problem) {
                 note_damage(*step.problem);
                 break;
@@ -273,6 +285,9 @@ private:
             for (std::uint32_t k = 0; k < shards.count; ++k) shards.whole.insert(k); // also if it was never written
             shards.copies = shard_copies_[name];
         }
+        // A damaged archive may lack parents that a backup has.
+        if (!report_.sharded.empty() && report_.warnings.empty())
+            co_await note_missing_parents(spaces_, children_, report_.sharded);
         if (!plan_->spaces().contains(deciding::space_name)) co_return;
         auto const withdraw = [this](auto done) {
             change_object<deciding::group_entry>(node_.spaces.at(deciding::space_name), "group",

@@ -86,6 +86,7 @@ void restore_plan::add(portion const& part) {
     if (part.dropped && part.dropped_at <= at_) spaces_[part.space].dropped.push_back(*part.dropped);
     for (auto const& one : part.entries) {
         if (hybrid_clock::time_of(one.first_stamp) > at_) continue;
+        latest_ = std::max(latest_, hybrid_clock::time_of(one.first_stamp));
         spaces_[part.space].entries[one.writer].push_back(spool_->add(one));
         if (is_common(one.writer)) { // of a lost space (lost_spaces.hpp)
             auto& last = spaces_[part.space].commits[one.writer][0];

@@ -34,10 +34,13 @@ public:
     bool settle();
 
     std::map<std::string, space> const& spaces() const { return spaces_; }
+    /// About the time of the last change that it has taken from the log.
+    milliseconds latest() const { return latest_; }
     replay_order replay_of(std::string const& name) const;
 
 private:
     milliseconds const at_;
+    milliseconds latest_{};
     std::shared_ptr<spool> const spool_;
     std::map<std::string, space> spaces_;
     struct counts {

@@ -36,6 +36,7 @@ public:
     template <class F, class T = std::invoke_result_t<F, space_body&>> awaitable<T> ask(std::string name, F f) {
         return visit<T>(std::move(name), [f = std::move(f)](space_body& s, auto const& done) { done(f(s)); });
     }
+    space_set::body const& at(std::string const& name) const { return node_.spaces.at(name); }
     /// Opens the space if it is closed or new, and waits until it has started.
     awaitable<void> open(std::string name) {
         node_.spaces.open_for_node(name);

@@ -5,9 +5,12 @@
 #include "../decide/epoch.hpp"
 #include "../decide/pause.hpp"
 #include "../decide/space_values.hpp"
+#include "../jobs/ended_job.hpp"
+#include "../jobs/job_ids.hpp"
 #include "../purge/file_purge.hpp"
 #include "../shards/placement.hpp"
 #include "../space/features/space_waits.hpp"
+#include "../space/own_objects.hpp"
 
 namespace dunlin {
 
@@ -86,6 +89,47 @@ void dismiss_voters(deciding::group_entry& group, std::chrono::milliseconds now)
     group.foundings.clear();
 }
 
+struct ended_job {
+    std::string key;
+    job_order order;
+    given_job_id given;
+};
+
+/// A job that was pushed anew since stays as it is.
+void push_again(job_entry& job, ended_job const& was) {
+    if (!job.order->serial) {
+        if (was.order.period_ms > 0) return; // it was cancelled
+        job.order = was.order;
+        job.given = was.given;
+    } else if (job.order->serial == was.order.serial) {
+        job.progress = job_progress{was.order.serial, was.order.due_ms, was.order.due_ms, 0, false, {}};
+    }
+}
+
+awaitable<void> repeat_ended_jobs(restored_space main) {
+    auto const copy = [](ended_job_entry const& e) {
+        return ended_job{e.key.value(), e.order.value(), e.given.value()};
+    };
+    auto const list = [&](auto done) { read_all<ended_job_entry>(main, copy, done); };
+    auto const all = co_await awaited<std::map<std::string, ended_job>>(list);
+    std::function<void(object&)> const erase = [&](object& o) { main->turns().erase(o); };
+    for (auto const& note : all) {
+        auto const& was = note.second;
+        std::function<void(job_entry&)> const push = [&](job_entry& job) { push_again(job, was); };
+        std::function<void(job_id_entry&)> const reopen = [&](job_id_entry& id) {
+            for (auto* const use : {&id.first, &id.former})
+                if (auto push_of_id = use->value(); push_of_id.serial == was.order.serial) {
+                    push_of_id.is_done = false;
+                    *use = push_of_id;
+                }
+        };
+        auto const id_key = job_id_key(was.key.substr(0, was.key.find('/')), was.given.id);
+        if (!was.given.id.empty()) co_await change_own(main, id_key, reopen);
+        co_await change_own(main, was.key, push);
+        co_await change_restored(main, main->type_of(struct_of<ended_job_entry>(), true), note.first, erase);
+    }
+}
+
 awaitable<bool> renew_space(restored_space in, bool pauses_jobs) {
     std::function<void(deciding::group_entry&)> const dismiss = [&](auto& e) {
         dismiss_voters(e, in->context().setup.clock->wall_now());
@@ -93,6 +137,7 @@ awaitable<bool> renew_space(restored_space in, bool pauses_jobs) {
     std::function<void(deciding::pause_entry&)> const pause = [](auto& e) { e.paused = true; };
     if (in->name() == deciding::space_name) co_await change_own(in, "group", dismiss);
     if (in->name() == "main" && pauses_jobs) co_await change_own(in, deciding::pause_key, pause);
+    if (in->name() == "main") co_await repeat_ended_jobs(in);
     co_return co_await take_over_rights(in);
 }
 

@@ -9,6 +9,7 @@ namespace dunlin {
 /// Works on the open spaces:
 ///   - All rights of bounded counters go to this node. Returns true if there were any.
 ///   - The decisions keep their records, but have no voters. Their epoch grows, so tokens and sequences jump.
+///   - Jobs whose work may be missing are due again (lib/jobs/ended_job.hpp).
 ///   - With `pauses_jobs`, no job runs until `dunlin jobs start`.
 awaitable<bool> renew_for_new_cluster(node_parts node, bool pauses_jobs);
 /// The log does not show who has these rights. Without it, new peers get the state.

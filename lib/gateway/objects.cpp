@@ -67,6 +67,7 @@ refusal check_names(gateway_options const& o, std::string_view space, std::strin
 }
 
 std::shared_ptr<objects::served_space> objects::find(std::string_view space) {
+    if (node_->spaces.lost().contains(space)) return nullptr;
     auto& open = node_->spaces.all();
     auto is_open = [&](served_space const& s) {
         if (s.name == "main" || (s.is_here && !s.all.space().body()->stopped())) return true;

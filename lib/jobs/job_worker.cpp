@@ -1,7 +1,9 @@
 #include "job_worker.hpp"
 #include "../../net/explain.hpp"
 #include "../decide/decisions_body.hpp"
+#include "../space/features/cleanups.hpp"
 #include "../space/own_objects.hpp"
+#include "ended_job.hpp"
 
 namespace dunlin {
 
@@ -409,11 +411,24 @@ void job_worker::record(attempt& a, ending const& how) {
     }
     ++done_;
     auto const now_ms = context().now_ms();
+    if (context().setup.wants_note_of_job()) note_end(a);
     if (a.id) note_push(a.id, *job, now_ms, true);
     if (job->order->period_ms <= 0) return job.erase();
     auto const due_ms = next_period(job->present_progress().due_ms, job->order->period_ms, now_ms);
     job->progress = job_progress{a.serial, due_ms, due_ms, 0, false, {}};
     job->marks.clear();
+}
+
+void job_worker::note_end(attempt const& a) {
+    auto& type = main()->type_of(struct_of<ended_job_entry>(), true);
+    ref<ended_job_entry> const note(main(), &main()->objects().create(type, new_key(context())));
+    auto order = a.job->order.value();
+    order.due_ms = a.job->present_progress().due_ms;
+    note->key = a.key;
+    note->order = std::move(order);
+    if (a.id) note->given = a.job->given.value();
+    note->began_ms =
+        context().now_ms() - (context().now() - a.began.value_or(last_start_)) / std::chrono::milliseconds(1);
 }
 
 void job_worker::record_failure(attempt& a, std::string error, std::uint64_t count, bool may_set_aside) {

@@ -28,7 +28,6 @@ awaitable<void> node_leave::secure_last_copies(std::chrono::nanoseconds deadline
         auto const pause = std::clamp<std::chrono::nanoseconds>(waited / 4, 2ms, 100ms);
         co_await context.tasks.sleep(pause + 100us * std::ssize(left));
     }
-    if (heir_) erase_request();
     has_secured_ = left.empty();
     if (has_secured_ || seen_at_.empty()) co_return;
     context.alarm({alarm_kind::membership,
@@ -53,31 +52,27 @@ bool node_leave::has_taker(std::string const& space) const {
     return node_.spaces.is_shard(space) && std::ranges::any_of(seen_at_, takes);
 }
 
-/// Returns the spaces that no staying member has confirmed, and asks the heir to open those that none has open. Shards
-/// need no request, because the keepers of the other nodes see that their holders stop.
+/// Returns the spaces that no staying member has confirmed. The keepers of the other nodes see that this one stops,
+/// and take them.
 awaitable<std::vector<std::string>> node_leave::find_last_copies() {
     struct copies {
         std::set<node_id> saved{};
-        bool is_shared = false, matters = false;
+        bool matters = false;
     };
     auto const look = [others = staying()](space_set::body const& s, std::function<void(copies)> const& done) {
         if (s->stopped() || s->name().starts_with("dunlin")) return done({});
         bool const is_partial = s->context().setup.is_shard && s->gossip().has_machine() && !s->machine().is_whole();
-        auto const is_linked = [&](node_id const& n) { return s->gossip().contact().is_linked(n); };
         bool const is_empty = s->context().state.is(start_stage::done) && !s->known().size() &&
                               !s->known().closed().closing() && s->name() != "main";
-        done({s->ending().saved_by(others, false), std::ranges::any_of(others, is_linked), !is_partial && !is_empty});
+        done({s->ending().saved_by(others, false), !is_partial && !is_empty});
     };
     auto found = co_await node_.spaces.ask<copies>(look, 1s);
     auto const others = staying();
     auto const stays = [&](node_id const& n) { return others.contains(n); };
     std::vector<std::string> left, closed;
-    std::set<std::string> unshared;
     for (auto const& [name, s] : node_.spaces.all()) {
-        auto const one = found.contains(name) ? found.at(name) : copies{.is_shared = true, .matters = true};
-        if (!one.matters || std::ranges::any_of(one.saved, stays)) continue;
-        left.push_back(name);
-        if (!one.is_shared && is_named_space(name) && !is_any_shard(name)) unshared.insert(name);
+        auto const one = found.contains(name) ? found.at(name) : copies{.matters = true};
+        if (one.matters && std::ranges::none_of(one.saved, stays)) left.push_back(name);
     }
     // To open all closed spaces would cost too much. An answer in `main` shows that a holder knows of this stop.
     auto const& directory = links().lines.directory();
@@ -91,9 +86,6 @@ awaitable<std::vector<std::string>> node_leave::find_last_copies() {
     }
     if (others.empty()) co_return left;
     for (auto const& name : closed) node_.spaces.take_up(name);
-    if (unshared.empty()) co_return left;
-    choose_heir_among(others);
-    write_request({{*heir_, unshared}});
     co_return left;
 }
 

@@ -4,7 +4,6 @@
 #include "../node/membership/space_keeper.hpp"
 #include "../shards/sharded_spaces.hpp"
 #include "../space/features/ended_pockets.hpp"
-#include "../space/own_objects.hpp"
 #include <boost/json/object.hpp>
 
 namespace dunlin {
@@ -66,14 +65,12 @@ awaitable<void> node_leave::attempt() {
     is_under_way_ = false;
     node_.spaces.use_detector("dunlin.leave", false);
     waits_for_.clear();
-    copies_before_.clear();
     if (removals.is_removing_self()) co_return;
     links().roster.set_ending(is_disk_ending_);
     heir_.reset();
     resume_spaces();
     drain(false);
     decisions_.cancel_hand_over();
-    erase_request();
 }
 
 awaitable<void> node_leave::wait_for(std::string what) {
@@ -131,7 +128,6 @@ awaitable<std::string> node_leave::hand_over() {
         auto const name = node_.spaces.ended().closed().begin()->first;
         if (node_.spaces.open(name, node_.context.executor)->stopped()) co_return "its file, which has failed";
     }
-    write_request({});
     decisions_.begin_hand_over();
     drain(true);
     auto obstacle = co_await hand_over_spaces(false);
@@ -166,21 +162,19 @@ void node_leave::choose_heir() {
     if (others.empty() && links().roster.linked().empty())
         refuse_leave(node_errc::last_copy, "it is the last member, so nobody can take its data; add a member first");
     // If all members leave at once, one of them has to give way.
-    auto const leaves = [&](node_id const& n) { return requests_.contains(n) && links().roster.linked().contains(n); };
-    if (!others.empty() && std::ranges::all_of(others, leaves) && (!requests_.contains(self) || self < *others.begin()))
+    auto const leaves = [&](node_id const& n) {
+        return view.ending.contains(n) && links().roster.linked().contains(n);
+    };
+    if (!others.empty() && std::ranges::all_of(others, leaves) && self < *others.begin())
         refuse_leave(node_errc::last_copy, "all other members are leaving too, so it stays and takes their data");
     std::erase_if(others, [&](node_id const& n) {
-        return requests_.contains(n) || !links().roster.linked().contains(n) ||
+        return view.ending.contains(n) || !links().roster.linked().contains(n) ||
                (needs_file && !node_.members.is_member(n));
     });
     for (auto const& link : links().mesh.links())
         if (link.suspected) others.erase(link.node);
     for (auto const& n : links().departures.stopped()) others.erase(n);
-    choose_heir_among(std::move(others));
-}
-
-/// The best heir can save, shares the disk of this node, and holds most of its spaces already.
-void node_leave::choose_heir_among(std::set<node_id> others) {
+    // The best heir can save, shares the disk of this node, and holds most of its spaces already.
     if (auto const unable = links().health.unable_to_save(); !std::ranges::includes(unable, others))
         for (auto const& n : unable) others.erase(n);
     if (heir_ && others.contains(*heir_)) return;
@@ -196,67 +190,40 @@ void node_leave::drain(bool drains) {
         for (auto const& [name, keeper] : shards_->keepers()) keeper->leave(drains);
 }
 
-/// For each space of the program but the shards: the members that should have it after the leave.
+/// For each space of the program but the shards: the nodes that must confirm it.
 std::map<std::string, std::set<node_id>> node_leave::successors() {
     keeper_.look_at_members();
-    std::map<std::string, std::set<node_id>> all{{"main", {}}};
+    std::map<std::string, std::set<node_id>> all;
     for (auto const& [name, s] : node_.spaces.all()) {
-        if (name == "main" || !is_of_program(name) || node_.spaces.is_shard(name)) continue;
-        if (!copies_before_.contains(name)) copies_before_[name] = keeper_.copies_now(name);
-        all[name] = keeper_.successors(name, copies_before_[name], *heir_);
+        if (!is_of_program(name) || node_.spaces.is_shard(name)) continue;
+        auto& some = all[name];
+        if (name != "main") some = keeper_.successors(name);
+        if (some.empty()) some.insert(*heir_);
     }
     return all;
 }
 
-/// What one space knows of its successors and of the heir.
-struct node_leave::progress {
-    std::set<node_id> successors{}, linked{}, saved{};
-    bool needs_heir = false, withholds = false;
-};
-
-/// A successor that has closed the space keeps its old copy. If all have, the heir gets the present one.
-bool node_leave::is_handed_over(std::string const& space, progress const& found, spaces_by_node& asked) const {
-    auto const& directory = links().lines.directory();
-    auto const has_closed = [&](node_id const& n) {
-        return !found.linked.contains(n) && directory.holders(space).contains(n) && directory.is_filled(n, space);
-    };
-    auto awaited = found.successors;
-    std::erase_if(awaited, has_closed);
-    if (awaited.empty() || found.needs_heir) awaited.insert(*heir_);
-    for (auto const& n : awaited)
-        if (!found.linked.contains(n) && space != "main") asked[n].insert(space);
-    return std::ranges::includes(found.saved, awaited);
-}
-
 awaitable<std::string> node_leave::hand_over_spaces(bool is_last) {
-    auto const advance = [wanted = successors(), heir = *heir_, is_last](space_body& s) -> std::optional<progress> {
+    enum class progress : std::uint8_t { waits, withholds, done };
+    auto const advance = [wanted = successors(), is_last](space_body& s) {
         auto const own = wanted.find(s.name());
-        if (own == wanted.end() || s.stopped()) return std::nullopt;
-        // The removal gives the rights to the heir.
-        progress found{.successors = own->second, .needs_heir = !s.types().registry.with_rights().empty()};
-        found.linked = found.successors;
-        found.linked.insert(heir);
-        std::erase_if(found.linked, [&](node_id const& n) { return !s.gossip().contact().is_linked(n); });
-        if (!s.features().pockets.has_counted()) return found;
-        found.withholds = s.features().pockets.withheld().objects != 0;
-        if (!found.withholds) found.saved = s.ending().saved_by(found.linked, is_last);
-        return found;
+        if (own == wanted.end() || s.stopped() || !s.features().pockets.has_counted()) return progress::waits;
+        if (s.features().pockets.withheld().objects) return progress::withholds;
+        bool const is_saved = std::ranges::includes(s.ending().saved_by(own->second, is_last), own->second);
+        return is_saved ? progress::done : progress::waits;
     };
-    auto const all = co_await node_.spaces.each(advance);
+    auto all = co_await node_.spaces.each(advance);
     // The program may have opened or closed a space meanwhile.
     std::vector<std::string> left;
-    spaces_by_node asked;
     for (auto const& [name, held] : node_.spaces.ended().closed()) left.push_back(name);
     for (auto const& [name, s] : node_.spaces.all()) {
-        auto const* const found = all.contains(name) && all.at(name) ? &*all.at(name) : nullptr;
-        if (found && found->withholds)
+        if (all[name] == progress::withholds)
             refuse_leave(
                 node_errc::bad_call,
                 "it withholds rights in space '" + printable(name) +
                     "', which the member that inherits them could spend; check them, and run `dunlin release`");
-        if (is_of_program(name) && !(found && is_handed_over(name, *found, asked))) left.push_back(name);
+        if (is_of_program(name) && all[name] != progress::done) left.push_back(name);
     }
-    write_request(asked);
     if (left.empty()) co_return std::string();
     auto const more = left.size() > 1 ? " and " + std::to_string(left.size() - 1) + " more" : "";
     co_return "members to save the space '" + printable(left.front()) + "'" + more;
@@ -283,82 +250,6 @@ awaitable<void> node_leave::remove_self() {
         co_await wait_for(obstacle);
     }
     co_await node_.file.written(5s);
-}
-
-// ---- requests
-
-/// A write that fails or is incomplete is continued by the next call.
-void node_leave::write_request(spaces_by_node const& spaces) {
-    constexpr std::size_t bytes_max = 256 << 10;
-    auto& written = requests_[node_.file.id()];
-    std::vector<std::pair<node_id, std::string>> more;
-    std::size_t bytes = 0;
-    for (auto const& [n, names] : spaces)
-        for (auto const& name : names)
-            if (bytes < bytes_max && !written.spaces[n].contains(name))
-                bytes += more.emplace_back(n, name).second.size() + sizeof(dot);
-    if (more.empty() && written.heir == heir_) return;
-    auto const write = [more, heir = *heir_](ref<leaving_entry> const& e) {
-        if (e->heir.value() != hex_of(heir)) e->heir = hex_of(heir);
-        for (auto const& [n, name] : more)
-            if (n != heir)
-                e->takers[hex_of(n)]->insert(name);
-            else if (!e->spaces.contains(name))
-                e->spaces.insert(name);
-    };
-    change_object<leaving_entry>(node_.spaces.at("dunlin"), hex_of(node_.file.id()), write);
-}
-
-void node_leave::erase_request() {
-    change_object<leaving_entry>(node_.spaces.at("dunlin"), hex_of(node_.file.id()), [](auto const& e) {
-        if (e.exists()) e.erase();
-    });
-}
-
-void node_leave::take_requested() {
-    std::set<std::string> unheld;
-    for (auto& [n, r] : requests_) {
-        if (is_under_way_ || links().departures.is_removed(n)) continue;
-        for (auto const& name : r.spaces[node_.file.id()])
-            if (!node_.spaces.holds(name))
-                unheld.insert(name);
-            else if (!node_.spaces.all().contains(name))
-                node_.spaces.take_up(name);
-    }
-    keeper_.inherit(std::move(unheld));
-}
-
-awaitable<void> node_leave::follow_requests() {
-    auto& tasks = node_.context.tasks;
-    auto const roster = node_.spaces.at("dunlin");
-    auto const request_of = [](leaving_entry const& e) {
-        request r;
-        if (!read_hex(e.heir.value(), r.heir)) return request();
-        r.spaces[r.heir].insert(e.spaces.begin(), e.spaces.end());
-        for (auto const [id, names] : e.takers)
-            if (node_id n; read_hex(id, n)) r.spaces[n].insert(names.begin(), names.end());
-        return r;
-    };
-    object_watch watch(roster, nullptr, &roster->type_of(struct_of<leaving_entry>(), true),
-                       object_watch::when::applied);
-    for (;;) {
-        auto found = co_await read_by_node<leaving_entry>(tasks, roster, request_of);
-        if (roster->stopped() || node_.context.state.is(node_health::removed)) co_return;
-        requests_ = std::move(found.all);
-        take_requested();
-        if (!is_under_way_ && !heir_ && requests_.contains(node_.file.id())) erase_request();
-        // An opening or an erase may fail, so requests are read again as long as their nodes run.
-        auto const runs = [&](auto const& one) {
-            return one.first == node_.file.id() || links().roster.linked().contains(one.first);
-        };
-        if (found.error || std::ranges::any_of(requests_, runs)) {
-            auto const pause = found.error ? 1000ms : 200ms;
-            co_await tasks.sleep(pause);
-            continue;
-        }
-        auto const next = co_await tasks.call<error_and<std::optional<change_record>>>(&object_watch::next, &watch);
-        if (!next.second) co_return;
-    }
 }
 
 } // namespace dunlin

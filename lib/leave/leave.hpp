@@ -1,7 +1,7 @@
 // Leave: takes this node out of its cluster for good, and loses nothing. One linked member is its heir.
 //
-//   1. The node writes a leaving_entry (roster.hpp). So nobody chooses it as an heir. The entry also
-//      names the members that must take its named spaces, so that these keep their number of copies.
+//   1. The node says in the roster that it is ending. So nobody chooses it as an heir, and the other members take its
+//      named spaces, as they would after a crash (lib/node/spaces/copy_plan.hpp).
 //   2. It gives up its queues and its vote, and drains its shards.
 //   3. These successors confirm that they have saved the named spaces, and the heir confirms `main`. Then the spaces
 //      take no more changes, and are confirmed again (space_ending.hpp). A node in this second round confirms nothing
@@ -38,8 +38,6 @@ public:
     awaitable<void> run(std::chrono::nanoseconds deadline);
     /// The stage and the progress, for the status and for `dunlin leave`.
     boost::json::object status() const;
-    /// Runs as long as a node with links does. It takes the spaces that leaving nodes give to this one.
-    awaitable<void> follow_requests();
 
     // ---- before a stop
     /// The machine is being shut down. Returns true the first time.
@@ -60,20 +58,12 @@ public:
 
 private:
     enum class stop_plan : std::uint8_t { unknown, restarts, ends };
-    using spaces_by_node = std::map<node_id, std::set<std::string>>;
-    struct request {
-        node_id heir{};
-        spaces_by_node spaces;
-    };
-    struct progress;
 
     node_parts const node_;
     node_decisions& decisions_;
     std::shared_ptr<sharding::sharded_spaces> const& shards_;
     sharding::shard_cleaner const& cleaner_;
     space_keeper& keeper_;
-    std::map<std::string, std::size_t> copies_before_; // of the named spaces, when the leave began
-    std::map<node_id, request> requests_;              // of all nodes that are leaving
     std::optional<node_id> heir_;
     stop_plan plan_ = stop_plan::unknown;
     bool has_stop_begun_ = false;
@@ -93,14 +83,9 @@ private:
     void require_sound() const;
     awaitable<std::string> hand_over();
     void choose_heir();
-    void choose_heir_among(std::set<node_id> others);
-    void write_request(spaces_by_node const& spaces);
-    void take_requested();
-    void erase_request();
     void drain(bool drains);
     awaitable<std::string> hand_over_spaces(bool is_last);
     std::map<std::string, std::set<node_id>> successors();
-    bool is_handed_over(std::string const& space, progress const& found, spaces_by_node& asked) const;
     void resume_spaces();
     awaitable<void> remove_self();
 

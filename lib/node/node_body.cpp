@@ -46,7 +46,6 @@ node_body::node_body(any_io_executor executor, options const& o, std::optional<s
     spaces.on_unique_field = [this] { decisions.foresee(); };
     context.commits = [this] { return spaces.has_transactions() ? decisions.feed() : nullptr; };
     decisions.keep_space = [this](std::string const& space) { return keeper.keep_commits(space); };
-    spaces.want_copies = [this](std::string const& space) { keeper.keep_at_least(space, 2); };
     if (archive && archive->writes()) purge.on_ended = [this] { archive->begin_renewal(false); };
     members.on_shards = [this] { shards_changed(); };
     members.voters = [this] { return decisions.figures().value_or(decision_stats()).voters; };
@@ -199,6 +198,14 @@ void node_body::check_program() {
     });
 }
 
+/// Without `join`, a space waits for nobody. But the file may say that it is lost.
+static awaitable<void> read_directory(node_parts node) {
+    using namespace std::chrono_literals;
+    for (auto const until = node.context.now() + 2s;
+         !node.members.links()->lines.directory().is_current() && node.context.now() < until;)
+        co_await node.context.tasks.sleep(1ms);
+}
+
 void node_body::finish_start(boost::system::error_code ec) {
     if (!context.state.is(node_stage::failed)) context.state.enter(ec ? node_stage::created : node_stage::running);
     if (ec) {
@@ -221,11 +228,15 @@ void node_body::finish_start(boost::system::error_code ec) {
             spaces.tell([](space_body& s) { s.waits().begin_first_wait(); });
         }
         if (file.order()) context.tasks.spawn(repair.refill());
-        if (members.links()) context.tasks.spawn(leave.follow_requests());
         program.start();
         if (!program_structs().empty()) check_program();
         members_changed();
         if (auto const& heir = file.heir(); heir && members.links()) members.links()->departures.remove_self(*heir);
+        if (members.links() && context.has_file() && file.is_alone() && !file.began_empty())
+            return context.tasks.spawn(read_directory(parts),
+                                       [all = std::exchange(starting_, {})](boost::system::error_code failed) mutable {
+                                           for (auto& handler : all) std::move(handler)(failed);
+                                       });
     }
     for (auto& handler : std::exchange(starting_, {})) answer(std::move(handler), ec);
 }
@@ -316,7 +327,7 @@ void node_body::stop(done_handler handler) {
     if (must_outlast_lease(*this)) return context.tasks.spawn(end_service(false), context.guarded(go_on));
     bool const has_duties = announce_stop(*this);
     bool const has_work = has_duties || leave.has_work_at_stop() || (sharded_ && sharded_->must_hand_over()) ||
-                          (archive && archive->may_begin_generation());
+                          (archive && (archive->may_begin_generation() || archive->has_ended_jobs()));
     if (!has_work) return go_on({});
     context.tasks.spawn(end_service(has_duties), context.guarded(go_on));
 }
@@ -328,6 +339,7 @@ awaitable<void> node_body::end_service(bool has_duties) {
     auto const deadline = context.now() + std::max<std::chrono::nanoseconds>(20s, context.settings.stop_grace());
     co_await outlast_lease(*this);
     if (announce_stop(*this) || has_duties) co_await decisions.end_duties();
+    if (archive) co_await archive->await_ended_jobs();
     if (leave.has_work_at_stop()) {
         co_await decisions.release_names();
         co_await leave.before_stop(std::max<std::chrono::nanoseconds>(deadline, context.now() + 5s));

@@ -30,8 +30,7 @@ void space_ending::step() {
     auto& w = *work_;
     if (w.at <= stage::securing)
         if (auto why = obstacle()) return refuse(why);
-    if (w.at == stage::waiting && is_ready()) {
-        if (w.what.drops && !w.what.witnesses) pass_on_rights();
+    if (w.at == stage::waiting && is_ready() && has_passed_on_rights()) {
         if (w.what.drops && w.what.terms.copies_left()) {
             space_.seal();
             space_.context().stop_reason = node_errc::closed;
@@ -50,12 +49,15 @@ void space_ending::step() {
     space_.context().now() < w.deadline ? step_later() : time_is_up();
 }
 
-/// Rights belong to runs, and the others know only those that have written in the space.
-void space_ending::pass_on_rights() {
-    if (space_.features().rights.give_all() || !work_->what.terms.copies_left()) return;
-    space_.turns().warn_once("this node drops the space '" + printable(space_.name()) +
-                             "' with rights of bounded counters, because no other holder has written in it so far; "
-                             "to let others spend them, open it here again");
+/// Nobody could spend the rights of a node that has no copy.
+bool space_ending::has_passed_on_rights() {
+    auto& w = *work_;
+    if (!w.what.drops || w.what.witnesses || !w.what.terms.copies_left()) return true;
+    if (!w.passing || *w.passing == false) {
+        w.passing = std::make_shared<std::optional<bool>>();
+        space_.features().rights.pass_on([result = w.passing](bool is_done) { *result = is_done; });
+    }
+    return *w.passing == true;
 }
 
 /// The pause grows with the time that has passed, because most endings take only a few milliseconds.
@@ -165,6 +167,10 @@ void space_ending::time_is_up() {
     bool const lacks_holders = w.what.drops && space_.context().cluster.is_known && has_too_few_holders();
     if (w.at == stage::securing || (w.at == stage::waiting && lacks_holders)) return refuse(node_errc::last_copy);
     auto const slow = [](char const* text) { return reworded(node_errc::timed_out, text); };
+    if (w.at == stage::waiting && w.passing)
+        return refuse(reworded(node_errc::last_copy,
+                               "the space was not dropped, because no other holder has taken this "
+                               "node's rights of bounded counters; start one, and try again"));
     if (w.at == stage::waiting && w.what.drops)
         return refuse(slow("the space was not dropped, because this node has not heard from the cluster or its disk "
                            "has a backlog of writes; try again"));

@@ -1,7 +1,7 @@
 // Space ending: brings a space to the point at which its node can close it or drop it. It also answers the peers that
 // want to drop the space.
 //
-//   waiting     until the space can end its turn, and for a close until a checkpoint is possible
+//   waiting     until the space can end its turn. A close needs a checkpoint, and a drop passes its rights on
 //   securing    only for a drop: enough peers confirm that they keep everything (net/gossip/drop_round.hpp). Meanwhile
 //               the space takes no changes and no entries. If the deadline passes, it goes on as before
 //   sending     the space makes its last entries, and the peers get up to two seconds to take them
@@ -59,6 +59,7 @@ private:
         stage at = stage::waiting;
         instant until{}; // securing: the end of giving way. sending: the end of the wait for peers
         std::optional<drop_round> round{};
+        std::shared_ptr<std::optional<bool>> passing{}; // the result of rights::pass_on(), once it has ended
     };
     space_body& space_;
     std::unique_ptr<work> work_;
@@ -66,7 +67,7 @@ private:
 
     void step();
     void step_later();
-    void pass_on_rights();
+    bool has_passed_on_rights();
     error_code obstacle() const;
     bool has_too_few_holders() const;
     bool is_ready() const;

@@ -46,7 +46,11 @@ command query_objects, drop_index, check_indexes;
 command make_transactional, pause_commits;
 // rule_commands.cpp
 command list_rules, check_field, check_values;
+// space_commands.cpp
+command list_spaces, change_space, note_restore;
 // shard_commands.cpp
+/// Waits until the node knows the spaces of its cluster and their holders, or throws.
+awaitable<void> catalog_is_read(request const& r);
 command show_shards, drain, refound, list_sharded, change_sharded, set_copies;
 
 } // namespace dunlin::tooling

@@ -245,6 +245,11 @@ void add_zone_problems(problem_list& out, membership const& members, std::string
 }
 
 void add_catalog_problems(problem_list& out, node_body& node) {
+    if (auto const& lost = node.spaces.lost(); !lost.empty())
+        out.add("cluster",
+                "the space '" + printable(*lost.begin()) + "' is lost, so no program can open it" +
+                    (lost.size() > 1 ? ", like " + std::to_string(lost.size() - 1) + " more in `dunlin spaces`" : ""),
+                "bring it back with `dunlin spaces restore`, or give it up with `dunlin spaces drop`");
     for (auto const& [name, records] : node.members.catalog().all()) {
         auto const named = "'" + printable(name) + "'";
         if (records.common.is_restoring && records.has_data())

@@ -7,6 +7,7 @@
 #include "../service/calls/keys.hpp"
 #include "../service/in_space/space_place.hpp"
 #include "../service/write_request.hpp"
+#include "../space/core/object/programs.hpp"
 #include "tool_server.hpp"
 #include <boost/json/array.hpp>
 
@@ -49,7 +50,15 @@ awaitable<std::string> list_types(request const& r) {
     co_return names_json(names);
 }
 
-awaitable<std::string> list_fields(request const& r) { return perform<service::fields_request>(r); }
+/// The program cannot open a lost space, so the restore of that must declare its types there.
+awaitable<std::string> list_fields(request const& r) {
+    auto& spaces = r.node().spaces;
+    if (auto const* const type = spaces.lost().contains(r.words[1]) ? spaces.program->find(r.words[2]) : nullptr) {
+        auto const in = scope_named(r.node(), r.words[1]);
+        in.storage().declare(in, *type);
+    }
+    return perform<service::fields_request>(r);
+}
 
 awaitable<std::string> list_objects(request const& r) {
     service::keys_request const asked{r.words[2], r.words[3], r.words[4], r.words[5] == "objects", 1000};

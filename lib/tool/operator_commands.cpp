@@ -85,7 +85,7 @@ awaitable<std::string> purge(request const& r) {
 awaitable<std::string> archive(request const& r) {
     auto* const own = r.node().archive;
     if (!own) co_return "null";
-    if (r.words[1] == "delete") own->begin_renewal(true);
+    if (r.words[1] == "renew" || r.words[1] == "delete") own->begin_renewal(r.words[1] == "delete");
     auto const renewal = own->renewal();
     boost::json::object answer{{"keep_seconds", r.node().context.settings.archive_keep().count()},
                                {"renewing", !renewal},

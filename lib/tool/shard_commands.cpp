@@ -32,11 +32,6 @@ awaitable<void> await_catalog(procedures& tasks, node_parts node) {
             reworded(node_errc::timed_out, "this node has not caught up with the cluster; wait, or ask another"));
 }
 
-awaitable<void> catalog_is_read(request const& r) {
-    return awaited(
-        [&r](auto done) { r.node().context.tasks.spawn(await_catalog(r.node().context.tasks, r.node().parts), done); });
-}
-
 shard_records const& records_named(request const& r) {
     auto const& all = r.node().members.catalog().all();
     auto const it = all.find(r.words[1]);
@@ -91,6 +86,11 @@ void require_no_data(request const& r) {
                           r.words[1] + "'; start it, or add --force");
 }
 } // namespace
+
+awaitable<void> catalog_is_read(request const& r) {
+    return awaited(
+        [&r](auto done) { r.node().context.tasks.spawn(await_catalog(r.node().context.tasks, r.node().parts), done); });
+}
 
 awaitable<std::string> show_shards(request const& r) {
     require_shards(r.node());

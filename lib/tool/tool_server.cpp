@@ -19,7 +19,7 @@ constexpr table_row command_table[] = {
     {"schema", 0, schema},
     {"backup", 1, begin_backup}, // the answer to "away", or an empty word
     {"away", 0, find_away},
-    {"archive", 1, archive},    // "times", "delete" or "report"
+    {"archive", 1, archive},    // "times", "renew", "delete" or "report"
     {"backup", 2, read_backup}, // id, offset
     {"lend", 0, lend_file},
     {"lend", 1, lend_file}, // id
@@ -42,6 +42,9 @@ constexpr table_row command_table[] = {
     {"health", 0, health},
     {"jobs", 1, failed_jobs}, // queue
     {"jobs", 2, retry_job},   // queue, id
+    {"spaces", 0, list_spaces},
+    {"spaces", 2, change_space},  // named space, and a step such as "drop"
+    {"restore", 2, note_restore}, // named or sharded space, and "ask", "begin" or "end"
     {"shards", 0, show_shards},
     {"drain", 1, drain},     // "begin" or "cancel"
     {"refound", 1, refound}, // sharded space

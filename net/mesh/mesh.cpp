@@ -301,6 +301,12 @@ void mesh::on_unopened_space(std::function<void(node_id const&, std::string cons
     in_->on_unopened_space = std::move(handler);
 }
 
+bool mesh::has_open(node_id const& n, std::string_view space) const {
+    return std::ranges::any_of(in_->links, [&](auto const& one) {
+        return one.second->spaces.rights().node == n && one.second->spaces.contains(space);
+    });
+}
+
 void mesh::limit_nodes(std::function<bool(node_id const&)> has_room) { in_->has_room = std::move(has_room); }
 
 void mesh::detect_failures(bool on) {

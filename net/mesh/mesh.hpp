@@ -159,6 +159,8 @@ public:
     void close_space(std::string const& name);
     /// The handler is called when a peer says that it has a space which is not open here.
     void on_unopened_space(std::function<void(node_id const&, std::string const& name)> handler);
+    /// True if that node is linked, and has said that it has the space open.
+    bool has_open(node_id const& n, std::string_view space) const;
     /// Sets all nodes that may use spaces with space_access::registered. A node that is no longer in the set keeps its
     /// present link.
     void register_nodes(std::set<node_id> all);

@@ -212,7 +212,7 @@ class Node(Space, Decisions):
     def space(self, name: str, *, copies: int | None = None) -> Space:
         """The space with this name: 1 to 512 bytes of UTF-8, and not beginning with "dunlin". It is made if it is new.
 
-        With `copies`, from 1 to 9, so many disks keep it, even if their programs do not open it. The cluster stores the number.
+        With `copies`, from 1 to 9, so many disks keep it, even if their programs do not open it. The cluster stores the number. A new space has three.
         """
         copies = None if copies is None else whole(copies, "copies", 1, 9)
         return named_space(self._life, name, copies)

@@ -363,12 +363,87 @@ def test_a_restore_keeps_the_copies_that_an_operator_has_chosen(archive, monkeyp
         eventually(lambda: '"copies":2' in said("shards", "list", "a"))
 
 
+def force_out(member):
+    member.kill()
+    remove = [PROGRAMS / "dunlin", "remove", "a", member.id, "--force"]
+    eventually(lambda: subprocess.run(remove, input=b"", timeout=120, check=False).returncode == 0)
+
+
+@pytest.mark.parametrize("source", ["archive", "backup", "nothing", "drop"])
+def test_a_lost_space_waits_for_the_operator(archive, worker, source):
+    with dunlin.Node(data="a", listen="127.0.0.1:0") as a:
+        a.declare(Page)
+        b = worker(data="b", listen="127.0.0.1:0", join=a.address)
+        b.do("node.space('tenant', copies=1)")
+        for _ in range(3):
+            b.visit("home", "tenant")
+        b.do("here.receipt().archived(60)")
+        run("backup", "b", "last.backup")
+        assert "is not lost" in refusal("spaces", "restore", "a", "tenant", archive)
+        force_out(b)
+        assert answer("spaces", "a")["tenant"]["lost"]
+        with pytest.raises(dunlin.NoHolder, match="dunlin spaces restore"):
+            a.space("tenant")
+        assert "has no space 'other'" in refusal("spaces", "restore", "a", "other", archive)
+        assert "--yes" in refusal("spaces", "drop", "a", "tenant", given=b"")
+        words = {"archive": [archive], "backup": ["last.backup"]}.get(source, ["--yes"])
+        run("spaces", "drop" if source == "drop" else "restore", "a", "tenant", *words)
+        write(a.space("tenant"), "home")
+        expected = {("tenant", "home"): 4 if source in ("archive", "backup") else 1}
+        assert (visits("a"), visits(archive)) == (expected, expected)
+
+
+def test_a_restore_of_a_lost_space_is_repeated_from_the_time_before_it(archive, worker):
+    with dunlin.Node(data="a", listen="127.0.0.1:0") as a:
+        a.declare(Page)
+        b = worker(data="b", listen="127.0.0.1:0", join=a.address)
+        b.do("node.space('tenant', copies=1)")
+        b.visit("home", "tenant")
+        b.do("here.receipt().archived(60)")
+        force_out(b)
+        command = [PROGRAMS / "dunlin", "spaces", "restore", "a", "tenant", archive]
+        with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as tool:
+            next(line for line in tool.stderr if line.startswith("Wrote"))
+            tool.kill()
+        eventually(lambda: visits(archive) == {("tenant", "home"): 1})
+        if answer("spaces", "a")["tenant"]["lost"]:  # the tool may have been quicker than the kill
+            run("erase", "a", "Page", "home", "--space", "tenant")
+            eventually(lambda: not visits(archive))
+            run("spaces", "restore", "a", "tenant", archive)
+        assert a.space("tenant").open(Page, "home").visits == 1
+
+
+def test_shards_that_were_founded_again_are_restored_later(archive, worker):
+    def shares():
+        return [one["shards"] for one in answer("shards", "list", "a")["docs"]["nodes"]]
+
+    with dunlin.Node(data="a", listen="127.0.0.1:0") as a:
+        docs = a.sharded("docs", shards=32, copies=1)
+        docs.declare(Page)
+        b = worker(data="b", listen="127.0.0.1:0", join=a.address)
+        b.do("node.sharded('docs', shards=32, copies=1).declare(Page)")
+        eventually(lambda: len(found := shares()) == 2 and all(found) and sum(found) == 32)
+        for k in range(40):
+            run("set", "a", "Page", f"p{k}", "visits", "add", "2", "--space", "docs")
+        a.receipt().archived(60)
+        before = visits(archive)
+        assert len(before) == 40
+        force_out(b)
+        run("shards", "refound", "a", "docs")
+        run("shards", "copies", "a", "docs", "2")  # makes a base due
+        eventually(lambda: "dunlin shards restore" in said("health", "a"))
+        run("shards", "restore", "a", "docs", archive)
+        a.receipt().archived(60)
+        assert (visits("a"), visits(archive)) == (before, before)
+
+
 @pytest.mark.parametrize("is_in_base", [False, True])
 def test_a_lost_space_stays_in_the_archive_until_a_purge(archive, worker, is_in_base):
     with dunlin.Node(data="a", listen="127.0.0.1:0") as a:
         a.sharded("docs", shards=1, copies=2)
         b = worker(data="b", listen="127.0.0.1:0", join=a.address)
         for space in "tenant", "match":
+            b.do(f"node.space({space!r}, copies=1)")
             b.visit("first", space)
             b.do("here.receipt().archived(60)")
         if is_in_base:
@@ -378,9 +453,7 @@ def test_a_lost_space_stays_in_the_archive_until_a_purge(archive, worker, is_in_
         b.do("here.receipt().archived(60)")
         lost = {("tenant", "first"): 1, ("tenant", "second"): 1}
         eventually(lambda: visits(archive) == lost)
-        b.kill()
-        remove = [PROGRAMS / "dunlin", "remove", "a", b.id, "--force"]
-        eventually(lambda: subprocess.run(remove, input=b"", timeout=120, check=False).returncode == 0)
+        force_out(b)
         for copies in "3", "4":  # each makes a base due
             before = newest_base()
             run("shards", "copies", "a", "docs", copies)

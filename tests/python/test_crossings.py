@@ -33,7 +33,7 @@ SECONDS = float(os.environ.get("DUNLIN_CROSSING_SECONDS", "0"))
 FEATURES = ["create", "rename", "swap", "edit", "method", "erase", "recreate", "expire", "child", "move", "cart", "claim"]
 FEATURES += ["stock", "job", "tenant", "erase_by_tool", "break_rule", "fill_cart", "pay", "seat", "reseat", "bulk"]
 FEATURES += ["log_in", "save_session", "cycle_key", "log_out", "early_log_out", "found_circle", "share_circle", "tree"]
-FEATURES += ["write_document", "erase_document", "old_price", "backfill"]
+FEATURES += ["write_document", "erase_document", "old_price", "backfill", "delete_tenant"]
 EVENTS = ["restart", "worker", "kill", "backup", "jsonl", "csv", "shard", "lose_shards", "verify", "purge", "leave"]
 EVENTS += ["replace"]
 VALUES = {"days": [None, 0, 7], "active": [False, True], "title": ["", "null", "Dr"]}
@@ -158,14 +158,23 @@ class Shop:
         node.declare(yjs.Marker)
         if stage == "moving":
             shards.declare(User)
-        self.tenant, self.gifts = node.space("tenant"), node.queue("gifts")
-        self.tenant.declare(Cart)
+        self.gifts = node.queue("gifts")
 
         @self.gifts.work(spread=True)
         def give(job):
             node.get(Cart, job.payload).things.add("gift")
 
         node.start()
+        eventually(self.has_tenant)
+
+    def has_tenant(self):
+        """A deletion at another process ends the handle of this one."""
+        self.tenant = self.node.space("tenant")
+        with contextlib.suppress(dunlin.Stopped):
+            self.tenant.declare(self.Cart)
+            self.tenant.all(self.Cart).count()
+            return True
+        return False
 
     def read(self, cls, space=None):
         return {dunlin.key(one): dunlin.plain(one, secrets=True) for one in (space or self.node).all(cls).objects()}
@@ -198,6 +207,7 @@ class History:
     def compare(self, shop):
         node = shop.node
         assert shop.read(shop.User) == self.users
+        eventually(shop.has_tenant)
         assert shop.read(shop.Cart, shop.tenant) == self.tenants
         gifted = [key for key, cart in self.carts.items() if "gift" in cart["things"]]
         eventually(lambda: all("gift" in node.get(shop.Cart, key).things for key in gifted))
@@ -498,6 +508,12 @@ class History:
         self.shop.tenant.create(self.shop.Cart, key, **values)
         self.tenants[key] = {"things": set(), **DEFAULTS, **values}
 
+    def delete_tenant(self):
+        self.shop.tenant.drop(everywhere=True)
+        self.tenants = {}
+        assert self.shop.has_tenant()
+        self.tenant()
+
     def break_rule(self):
         space = "users" if self.stage == "shards" else "main"
         for key in list(self.users)[:1]:
@@ -713,6 +729,7 @@ def play(seed, steps):
         "log_out leave, early_log_out backup, log_out jsonl",
         "swap shard, recreate restart, erase kill",
         "claim worker, stock replace, job shard, tenant worker, erase replace",
+        "tenant worker, delete_tenant worker, delete_tenant kill, delete_tenant backup, delete_tenant leave",
         "create worker, create shard, erase verify, erase purge",  # shards move during the purge
         "expire backup, edit shard, child lose_shards, erase verify, recreate verify",
     ],

@@ -185,7 +185,7 @@ def test_a_watch_of_a_sharded_class_names_the_option_that_it_refuses(nodes):
 def test_get_does_not_deny_an_object_of_a_space_that_it_has_never_received(nodes):
     a, b = nodes(2)
     setting = declared("Setting", {"value": int})
-    a.space("tenant").create(setting, "k", value=7)
+    a.space("tenant", copies=1).create(setting, "k", value=7)
     b.next_number("joined")
     b.stop()  # otherwise it would get the space from the next stop
     a.stop()

@@ -141,7 +141,7 @@ def test_replicated_gets_a_named_space_a_second_copy_unless_it_wants_one(pair, c
 
 
 @pytest.mark.parametrize("has_written", [True, False])
-def test_a_drop_passes_on_the_rights_of_bounded_counters_or_warns(pair, caplog, has_written):
+def test_a_drop_passes_on_the_rights_of_bounded_counters(pair, has_written):
     class Stock(dunlin.Object):
         left: dunlin.BoundedCounter
 
@@ -155,11 +155,7 @@ def test_a_drop_passes_on_the_rights_of_bounded_counters_or_warns(pair, caplog, 
     here.open(Stock, "tea").left.deposit(10)
     here.receipt().copies(2, 60)
     here.drop()
-    if has_written:
-        assert stock.left.spend(10, timeout=60)
-        assert "with rights" not in caplog.text
-    else:
-        eventually(lambda: "drops the space 'shop' with rights" in caplog.text)
+    assert stock.left.spend(10, timeout=60)
 
 
 def test_a_member_leaves_while_another_commits_steadily(worker):

@@ -503,7 +503,7 @@ def test_the_tool_lets_a_node_leave_and_removes_a_last_holder_only_by_force(work
     program = f"""import dunlin, signal
 class Till(dunlin.Object): sales: dunlin.Counter
 node = dunlin.Node(data="c", join="{stays.address}")
-node.space("own").open(Till, "t").sales += 1
+node.space("own", copies=1).open(Till, "t").sales += 1
 print(node.id, flush=True)
 signal.pause()"""
     lost = start(sys.executable, "-c", program)

@@ -168,6 +168,7 @@ TEST(backup, is_made_of_a_single_node_that_joins_itself) {
 TEST(backup, is_refused_while_a_space_was_never_filled) {
     dunlin::test::temporary_folder const folder;
     cluster c(2, seed(7));
+    open_single_copy(c, 0, "orders");
     write_in(c, 0, "orders");
     ASSERT_FALSE(back_up(c, 1, folder.file()));
     EXPECT_TRUE(has_warned(c, 1, "lacks the spaces 'orders'"));

@@ -109,4 +109,9 @@ template <class T = player> std::vector<std::string> listed(cluster& c, std::siz
 #define EXPECT_SETTLES(c) EXPECT_TRUE((c).settle(2min)) << (c).describe()
 #define ASSERT_SETTLES(c) ASSERT_TRUE((c).settle(2min)) << (c).describe()
 
+/// Opens the space at node i, and asks for no further copy. So only the nodes that open it hold it.
+inline void open_single_copy(cluster& c, std::size_t i, std::string const& space) {
+    c.node(i).space(space, dunlin::space_options().copies(1));
+}
+
 } // namespace clusters

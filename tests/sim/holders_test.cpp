@@ -26,6 +26,7 @@ void end_runs(cluster& c, std::size_t i, std::string const& space, int runs) {
 
 TEST(holders, close_runs_without_the_other_members) {
     closing_cluster c(4, seed(1));
+    open_single_copy(c, 0, "part");
     for (std::size_t const i : {0, 1, 2}) add_points(c, i, "part", 1);
     end_runs(c, 1, "part", 3);
     auto const before = closings(c, 0, "part");

@@ -278,6 +278,7 @@ TEST(last_holder, is_replaced_by_the_heir_of_another_holder) {
 
 TEST(last_holder, is_not_replaced_by_empty_holders_after_a_restart) {
     cluster c(3, seed(15));
+    open_single_copy(c, 2, "own");
     add_points(c, 2, "own", 1);
     c.advance(2s);
     auto const id = c.node(2).id();
@@ -302,6 +303,7 @@ TEST(last_holder, of_a_shard_is_not_removed) {
 
 TEST(last_holder, of_a_space_is_removed_only_by_force) {
     cluster c(3, seed(10), [](std::size_t, dunlin::options& o) { o.remove_after(10min); });
+    open_single_copy(c, 2, "own");
     add_points(c, 2, "own", 1);
     c.advance(2s);
     auto const id = c.node(2).id();

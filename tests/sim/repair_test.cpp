@@ -195,7 +195,7 @@ TEST(repair, is_refused_if_the_source_cannot_serve) {
     c.disk(0).add(dunlin::sim::disk_fault(dunlin::sim::on_write, 1).for_good().no_room());
     change(c, 1, "bob", add_one);
     c.expect_refusal(c.id(0), "does not save");
-    c.node(1).space("side").body();
+    open_single_copy(c, 1, "side");
     c.run(1, [](dunlin::node& n) -> awaitable<void> {
         dunlin::ref<player> p = co_await n.space("side").open<player>("carol");
         p->score += 1;

@@ -54,7 +54,7 @@ TEST(restarts, add_as_much_to_the_file_each_time) {
     run_often(c, 0, 100);
     c.stop(0);
     auto many = ask_file(c, 0, bytes_of_heads);
-    EXPECT_LT(many - few, 100 * 100) << "a run costs what it says of itself";
+    EXPECT_LT(many - few, 100 * 2 * 60) << "a run costs its heads in `main` and in the roster";
     EXPECT_LT(ask_file(c, 0, longest_row), row + 100) << "and names no more runs than the first did";
     c.restart(0);
     EXPECT_EQ(score(c, 0, "alice"), 105);

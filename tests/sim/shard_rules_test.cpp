@@ -329,7 +329,8 @@ TEST(shard_leaving, leaves_no_lag_behind) {
 TEST(shard_leaving, forgets_the_answer_of_a_node_to_which_it_has_given_way) {
     using namespace matches;
     cluster c(4, seed(12));
-    for (std::size_t i = 0; i < c.size(); ++i) matches::add_points(c, i, "match", 1);
+    for (std::size_t i = 0; i < c.size(); ++i) // with a bounded counter, they would drop one after the other
+        c.run(i, [](dunlin::node& n) { return sharded_players::add_points(n.space("match"), "ada", 1, 1); });
     c.advance(1s);
     std::size_t const greater = c.node(0).id() < c.node(1).id(), smaller = 1 - greater, late = 2, silent = 3;
     auto const terms = drop_options().copies_left(2).deadline(3s);

@@ -23,7 +23,6 @@ void erase_from_roster(std::shared_ptr<space_body> const& in, std::string const&
     change_object<reader_entry>(in, key, erase_if_there);
     change_object<guest_entry>(in, key, erase_if_there);
     change_object<disk_entry>(in, key, erase_if_there);
-    change_object<leaving_entry>(in, key, erase_if_there);
     change_object<program_entry>(in, key, erase_if_there);
     change_object<roster_entry>(in, key, erase_if_there, std::move(then));
 }
@@ -187,15 +186,14 @@ awaitable<void> departures::answer(node_id n, removals::step what) {
                                                  "drop some of them here, and restart this node"});
         co_return;
     }
-    bool const has_estate = !removals_.has_removed_itself(n); // a node that leaves has given its spaces to its heir
     // The record may have changed meanwhile, so check that this step is not written yet.
-    auto const write = [in = roster_space_, key = hex_of(n), self = hex_of(file_.id()), what, tells, has_estate,
+    auto const write = [in = roster_space_, key = hex_of(n), self = hex_of(file_.id()), what, tells,
                         text](ref<removed_entry> const& e) {
         auto const mine = e->answers.find(self);
         if (e->ends.contains(self)) return;
         if (what != removals::step::know && !tells) {
             e->ends[self] = text;
-            if (has_estate) e->has_estate = true;
+            e->has_estate = true;
             if (e->answers.contains(key)) erase_from_roster(in, key); // a node that leaves cannot do that
             e->answers.clear();
         } else if (!mine || !mine->value().starts_with(removals::told)) {
@@ -325,11 +323,12 @@ void departures::remove_silent() {
 awaitable<void> departures::remove_unasked(node_id n) {
     std::set<node_id> present{file_.id()};
     for (auto const& l : mesh_.links()) present.insert(l.node);
-    auto const loss = co_await loss_without(n, present);
+    auto const lost = co_await loss_without(n, present);
     auto const silence = now() - attendance_.last_heard(n, now());
-    if (!loss.empty())
-        node_.alarm({alarm_kind::membership, "node " + hex_of(n) + " is silent, but is not removed: it " + loss});
-    if (!loss.empty() || is_removed(n) || std::ranges::count(mesh_.links(), n, &link_status::node)) {
+    if (!lost.problem.empty())
+        node_.alarm(
+            {alarm_kind::membership, "node " + hex_of(n) + " is silent, but is not removed: it " + lost.problem});
+    if (!lost.problem.empty() || is_removed(n) || std::ranges::count(mesh_.links(), n, &link_status::node)) {
         leaving_.erase(n);
         co_return;
     }
@@ -383,11 +382,13 @@ std::string departures::problem_with(std::string const& member, node_id& found) 
 awaitable<member_match> departures::remove(std::string member, bool is_forced) {
     member_match found;
     found.problem = problem_with(member, found.node);
-    if (found.problem.empty() && !is_forced) {
-        auto const loss = co_await loss_without(found.node, members_);
-        found.problem = loss.empty() ? problem_with(member, found.node) : "member '" + printable(member) + "' " + loss;
-    }
-    if (found.problem.empty()) found.problem = co_await write_removal(found.node);
+    if (!found.problem.empty()) co_return found;
+    auto const lost = co_await loss_without(found.node, members_);
+    found.problem = lost.problem.empty() || is_forced ? problem_with(member, found.node)
+                                                      : "member '" + printable(member) + "' " + lost.problem;
+    if (!found.problem.empty()) co_return found;
+    for (auto const& space : lost.named) co_await on_loss(space); // first, so that nobody begins it empty
+    found.problem = co_await write_removal(found.node);
     co_return found;
 }
 

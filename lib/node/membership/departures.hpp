@@ -44,14 +44,16 @@ public:
     std::function<void()> on_removing_self;
     std::function<void()> on_silence;             // called now and then while a node is silent
     std::function<void()> on_inheritance = [] {}; // estate() has grown
+    /// Awaited before a forced removal, for each named space that has no other holder.
+    std::function<awaitable<void>(std::string const&)> on_loss;
     std::function<std::vector<node_id>()> voters;
 
     /// Reads the records of all removed nodes, then calls `then` once, also if they cannot be read.
     /// After that it follows their changes, until it is interrupted.
     awaitable<void> follow_records(std::function<void()> then);
     void stop();
-    /// The spaces in which removed nodes may have had rights, if this node is their heir, and they have not left in
-    /// order. It lasts across restarts until settle_estate(), which says that this node is listed for all of them.
+    /// The spaces in which removed nodes may have had rights, if this node is their heir. The list lasts across
+    /// restarts until settle_estate(), which says that this node is listed for all of them.
     std::optional<std::set<std::string>> estate() const;
     void settle_estate();
     bool is_removed(node_id const& n) const { return removals_.contains(n); }
@@ -60,10 +62,9 @@ public:
     bool stops(node_id const& n) { return n == file_.id() ? !std::exchange(is_stopping_, true) : attendance_.stops(n); }
     /// The nodes that are stopping, or have stopped in order and are not back.
     std::set<node_id> stopped() const;
-    /// True if the node was linked to this one, or has a record of its silence, since that time of the wall clock.
-    bool was_heard_since(node_id const& n, std::chrono::milliseconds time) const {
-        return attendance_.last_heard(n, now()) >= time;
-    }
+    /// When the node was last linked to this one, or has fallen silent for others, by the wall clock.
+    std::chrono::milliseconds last_heard(node_id const& n) const { return attendance_.last_heard(n, now()); }
+    bool was_heard_since(node_id const& n, std::chrono::milliseconds time) const { return last_heard(n) >= time; }
     /// Returns the nodes that were silent for `most` or longer. In a cluster where no node has a file, it returns only
     /// those that this side of a network partition may remove (attendance::gone). Otherwise the smaller side would
     /// conclude that the larger side is gone.
@@ -89,6 +90,10 @@ public:
     void show(boost::json::object& status) const;
 
 private:
+    struct loss {
+        std::string problem{};         // the rest of a sentence about the node; empty if nothing is lost
+        std::set<std::string> named{}; // the spaces among the lost data that are no shards
+    };
     enum class own_removal : std::uint8_t { none, begun, confirmed };
 
     object_type& removed_type_;
@@ -125,7 +130,7 @@ private:
     awaitable<void> remove_unasked(node_id n);
     void begin_own_removal();
     awaitable<void> write_own_removal(node_id heir);
-    awaitable<std::string> loss_without(node_id n, std::set<node_id> others);
+    awaitable<loss> loss_without(node_id n, std::set<node_id> others);
     awaitable<std::string> write_removal(node_id n);
     std::string problem_with(std::string const& member, node_id& found) const;
     void wake(std::chrono::milliseconds after);

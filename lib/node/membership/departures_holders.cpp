@@ -6,8 +6,8 @@
 
 namespace dunlin {
 
-/// Empty if each space of `n` is held by a member among `others`. Otherwise the rest of a sentence about `n`.
-awaitable<std::string> departures::loss_without(node_id n, std::set<node_id> others) {
+/// The data of `n` that no member among `others` holds.
+awaitable<departures::loss> departures::loss_without(node_id n, std::set<node_id> others) {
     using sharding::shard_record;
     using sharding::shards_entry;
     struct stay {
@@ -19,7 +19,7 @@ awaitable<std::string> departures::loss_without(node_id n, std::set<node_id> oth
         std::int64_t began;
     };
     constexpr std::size_t digits = 2 * sizeof(node_id);
-    if (!members_.contains(n)) co_return std::string();
+    if (!members_.contains(n)) co_return loss();
     auto const space_in = [](holder_entry const& e) {
         return stay{e.space.value(),
                     e.since_ms.value(),
@@ -33,7 +33,7 @@ awaitable<std::string> departures::loss_without(node_id n, std::set<node_id> oth
     auto const spaces = co_await node_.tasks.call<error_and<std::map<std::string, stay>>>(list_spaces);
     auto const shards = co_await node_.tasks.call<error_and<std::map<std::string, shard_record>>>(list_shards);
     if (spaces.first || shards.first)
-        co_return "may be the last holder of some data, and this node cannot read the holders; ask another one";
+        co_return loss{"may be the last holder of some data, and this node cannot read the holders; ask another one"};
 
     std::set<std::string> lost, kept;
     // This node may have the data of a space whose first sync still waits for `n`. Only a lasting disk is worth that.
@@ -85,10 +85,15 @@ awaitable<std::string> departures::loss_without(node_id n, std::set<node_id> oth
         bool const is_empty = shard && sharded.contains(shard->first) && !sharded.at(shard->first).has_data();
         return kept.contains(space) || (is_empty && loses_disk);
     });
-    if (lost.empty()) co_return std::string();
+    loss found;
+    if (lost.empty()) co_return found;
+    for (auto const& space : lost)
+        if (auto const shard = read_shard_name(space); !shard || !sharded.contains(shard->first))
+            found.named.insert(space);
     auto const more = lost.size() > 1 ? " and of " + std::to_string(lost.size() - 1) + " more" : "";
-    co_return "is the last holder of the space '" + printable(*lost.begin()) + "'" + more +
-        "; start it and use `dunlin leave`, or give that data up with `dunlin remove --force`";
+    found.problem = "is the last holder of the space '" + printable(*lost.begin()) + "'" + more +
+                    "; start it and use `dunlin leave`, or give that data up with `dunlin remove --force`";
+    co_return found;
 }
 
 } // namespace dunlin

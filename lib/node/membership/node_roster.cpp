@@ -183,9 +183,9 @@ void node_roster::take_places(node_records<place> const& found) {
 
 bool node_roster::has_new_place() const {
     auto const own = [this](auto const& all) { return all.contains(file_.id()) ? all.at(file_.id()) : std::string(); };
+    if (is_ending_ != ending_.contains(file_.id())) return true;
     return node_.has_file() && (node_.settings.disk() != own(disks_) || node_.settings.zone() != own(zones_) ||
-                                node_.settings.disposable() != disposable_.contains(file_.id()) ||
-                                is_ending_ != ending_.contains(file_.id()));
+                                node_.settings.disposable() != disposable_.contains(file_.id()));
 }
 
 void node_roster::set_ending(bool is) {
@@ -380,9 +380,11 @@ void node_roster::write(known_peer const& who, bool member) {
     if (who.node == file_.id() && has_new_place() && !departures_.is_removing_self()) {
         auto const name_place = [disk = node_.settings.disk(), zone = node_.settings.zone(),
                                  is_disposable = node_.settings.disposable(), is_ending = is_ending_,
+                                 has_file = node_.has_file(),
                                  is_new = !members_.contains(who.node)](ref<disk_entry> const& e) {
-            if (is_disposable && is_new && !e.exists()) e->probation = true;
+            if (has_file && is_disposable && is_new && !e.exists()) e->probation = true;
             if (e->ending.value() != is_ending) e->ending = is_ending;
+            if (!has_file) return;
             e->name = disk;
             e->zone = zone;
             if (e->disposable.value() != is_disposable) e->disposable = is_disposable;
@@ -402,8 +404,8 @@ void node_roster::leave() {
     if (node_.has_file() || space.stopped() || space.overloaded()) return;
     auto* const listed = space.find(space.type_of(struct_of<roster_entry>(), true), hex_of(file_.id()));
     if (!listed || !listed->live()) return; // it may be on its way
-    for (auto const type :
-         {struct_of<roster_entry>, struct_of<guest_entry>, struct_of<newcomer_entry>, struct_of<program_entry>})
+    for (auto const type : {struct_of<roster_entry>, struct_of<guest_entry>, struct_of<newcomer_entry>,
+                            struct_of<program_entry>, struct_of<disk_entry>})
         if (auto o = space.find(space.type_of(type(), true), hex_of(file_.id())); o && o->live())
             space.turns().erase(*o);
     space.seal();

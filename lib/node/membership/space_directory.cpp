@@ -111,7 +111,7 @@ space_directory::row space_directory::row_of(holder_entry const& e) {
           .kept_for = e.kept_for.value(),
           .incarnation = e.incarnation.value()};
     if (r.stay) return r;
-    terms t{e.copies.value(), e.least.value(), r.incarnation};
+    terms t{e.copies.value(), e.least.value(), r.incarnation, space_loss(e.loss.value())};
     for (auto const& id : e.declined)
         if (node_id n; read_hex(id, n)) t.declined.insert(n);
     for (auto const stay : e.dropped)
@@ -290,7 +290,9 @@ void space_directory::want(std::string const& space, wish what) {
 }
 
 void space_directory::allow_writes() {
-    if (!std::exchange(may_write_, true)) write_soon();
+    if (std::exchange(may_write_, true)) return;
+    on_writable();
+    write_soon();
 }
 
 void space_directory::write_waiting() {

@@ -5,8 +5,8 @@
 // only its own. An entry names one stay: the time from taking a space until dropping it. When a node has listed all its
 // spaces, it writes an entry without a space. A node without that entry may hold any space.
 //
-// A space may also have terms, which any node writes: how many copies it wants, and its incarnation. An entry of an
-// earlier incarnation is *dropped*, and its node is no holder (space_keeper_drop.cpp).
+// A space may also have terms, which any node writes: how many copies it wants, its incarnation, and whether it is
+// lost. An entry of an earlier incarnation is *dropped*, and its node is no holder (space_keeper_drop.cpp).
 // Cost     A change of one entry takes logarithmic time. A start reads all entries.
 // Threads  It runs on the executor of the node.
 #pragma once
@@ -17,18 +17,19 @@ namespace dunlin {
 
 class space_directory {
 public:
+    static constexpr std::uint32_t usual_copies = 3;
     using stays = std::map<node_id, std::uint64_t>;
     struct terms {
         std::uint32_t copies = 0, least = 0;
         std::uint64_t incarnation = 0;
+        space_loss loss = space_loss::none;
         std::set<node_id> declined{};
         std::set<std::uint64_t> dropped{};
 
-        /// How many copies the space should have, in a cluster with or without disposable members.
-        std::uint32_t wanted(bool is_disposable) const {
-            constexpr std::uint32_t usual = 3;
-            return std::max(least, copies || !is_disposable ? copies : usual);
-        }
+        /// 0 if nobody has asked for a number of copies.
+        std::uint32_t asked() const { return std::max(least, copies); }
+        std::uint32_t wanted() const { return std::max(least, copies ? copies : usual_copies); }
+        bool is_lost() const { return loss != space_loss::none; }
         bool drops(std::uint64_t of_copy, std::uint64_t kept_for) const {
             return of_copy < incarnation || dropped.contains(kept_for);
         }
@@ -92,6 +93,8 @@ public:
     bool is_pending(std::string const& space) const { return wanted_.contains(space); }
     /// Nothing is written before this call. Call it when this node is in the roster, and has caught up with it.
     void allow_writes();
+    /// Called then, before the first entry is written.
+    std::function<void()> on_writable = [] {};
     void write_waiting();
     /// Erases the entries of a node that has left the roster.
     void forget(node_id const& n);

@@ -15,6 +15,10 @@ constexpr std::size_t room_for_program = 1024; // spaces
 void space_keeper::start() {
     tick_ = node_.context.make_timer();
     links().lines.on_holders = [this](std::set<std::string> const& changed) { look(changed); };
+    // Members must not see a space before its number of copies, or they would take too many.
+    directory().on_writable = [this] {
+        for (auto const& [space, asked] : std::map(requests_)) store_request(space);
+    };
     // Only a holder can pass rights on. A copy that turns out to have none goes again, if it is surplus.
     links().departures.on_inheritance = [this] {
         auto estate = links().departures.estate();
@@ -24,17 +28,13 @@ void space_keeper::start() {
         wake();
     };
     links().departures.on_inheritance();
-}
-
-bool space_keeper::is_needed() const {
-    return !links().roster.disposable().empty() || directory().has_terms() || !bequeathed_.empty() || has_estate_;
+    links().departures.on_loss = [this](std::string const& space) { return note_loss(space, space_loss::lost); };
 }
 
 /// The directory calls look() as soon as it is current.
 void space_keeper::wake() {
     are_members_stale_ = true;
-    if (tick_ && node_.context.state.is(node_stage::running) && (is_needed() || detects_failures_))
-        directory().mark_changed({});
+    if (tick_ && node_.context.state.is(node_stage::running) && is_needed()) directory().mark_changed({});
 }
 
 /// No event tells that a member is suspected, or has been away for too long.
@@ -58,20 +58,13 @@ void space_keeper::ask(std::string const& space, std::uint32_t copies) {
 }
 
 /// A kept copy does not ask, because it would bring back the terms of a space that was dropped.
-bool space_keeper::keep_at_least(std::string const& space, std::uint32_t copies) {
-    if (!node_.members.links() || !space_directory::lists(space) || !is_named(space) || node_.spaces.is_shard(space))
-        return false;
-    if (node_.spaces.holds(space) && directory().is_current() && !directory().is_kept(self(), space) &&
-        requests_[space].least < copies) {
-        requests_[space].least = copies;
-        store_request(space);
-    }
-    return true;
-}
-
 std::size_t space_keeper::keep_commits(std::string const& space) {
     constexpr std::uint32_t copies = 3;
-    if (!keep_at_least(space, copies)) return 0;
+    if (!node_.members.links() || !space_directory::lists(space) || !is_named(space) || node_.spaces.is_shard(space))
+        return 0;
+    if (node_.spaces.holds(space) && directory().is_current() && !directory().is_kept(self(), space) &&
+        std::exchange(requests_[space].least, copies) != copies)
+        store_request(space);
     auto const& view = links().roster.view();
     auto willing = links().roster.members();
     std::erase_if(willing, [&](node_id const& n) {
@@ -112,7 +105,8 @@ void space_keeper::look_at_members() {
     std::set<node_id> present{self()};
     for (auto const& l : links().mesh.links())
         if (!l.suspected) present.insert(l.node);
-    for (auto const& n : links().departures.stopped()) present.erase(n);
+    auto const stopped = links().departures.stopped();
+    for (auto const& n : stopped) present.erase(n);
     auto const loses_disk = [&](node_id const& n) {
         auto const shares_disk = [&](node_id const& other) { return view.disks_of(std::array{n, other}) == 1; };
         return roster.disposable().contains(n) && !present.contains(n) && std::ranges::any_of(view.ending, shares_disk);
@@ -121,8 +115,9 @@ void space_keeper::look_at_members() {
     auto const now = node_.context.now();
     auto const before = std::exchange(away_since_, {});
     keeping::members all;
-    for (auto const& n : roster.members()) {
+    for (auto const& n : roster.members().empty() ? view.others : roster.members()) {
         auto& m = all[n];
+        m.hands_over = (stopped.contains(n) || view.ending.contains(n)) && (n == self() || roster.linked().contains(n));
         m.disk = view.disks.contains(n) ? view.disks.at(n) : hex_of(n);
         if (roster.zones().contains(n)) m.zone = roster.zones().at(n);
         m.is_on_probation = view.on_probation.contains(n);
@@ -132,12 +127,10 @@ void space_keeper::look_at_members() {
         }
         if (view.ending.contains(n) || loses_disk(n)) m.is = keeping::presence::gone;
     }
-    if (all == members_ && has_disposable_ != roster.disposable().empty()) return;
+    if (all == members_) return;
     members_ = std::move(all);
-    has_disposable_ = !roster.disposable().empty();
-    if (!is_needed()) return;
     settling_.clear();
-    changed_.merge(directory().spaces());
+    changed_.insert(named_.begin(), named_.end());
 }
 
 /// The record of a sharded space is written before any of its shards is listed.
@@ -148,8 +141,10 @@ bool space_keeper::is_named(std::string const& space) const {
            !(shard && catalog.all().contains(shard->first));
 }
 
+/// Where no node has a file, a space moves only if its last holder goes.
 std::size_t space_keeper::copies_of(std::string const& space) const {
-    return std::min(directory().terms_of(space).wanted(!links().roster.disposable().empty()), copies_max);
+    if (links().roster.members().empty()) return 0;
+    return std::min(directory().terms_of(space).wanted(), copies_max);
 }
 
 keeping::space_facts space_keeper::facts_of(std::string const& space) const {
@@ -172,6 +167,14 @@ bool space_keeper::has_source(keeping::space_facts const& space) const {
     });
 }
 
+/// True if a peer that stops or leaves may have changes that this node lacks.
+bool space_keeper::is_handed_over(keeping::space_facts const& space) const {
+    return std::ranges::any_of(space.holders, [&](auto const& one) {
+        auto const m = members_.find(one.first);
+        return m != members_.end() && m->second.hands_over && links().mesh.has_open(one.first, space.name);
+    });
+}
+
 /// True if a chosen member lacks the data, and no kept copy can send it. Any other copy may be closed.
 bool space_keeper::is_only_source(keeping::space_facts const& space, std::set<node_id> const& chosen) const {
     auto const waits = [&](auto const& one) { return !one.second.is_filled && chosen.contains(one.first); };
@@ -182,25 +185,30 @@ bool space_keeper::is_only_source(keeping::space_facts const& space, std::set<no
            std::ranges::none_of(space.holders, sends);
 }
 
+bool space_keeper::has_room() const {
+    return node_.spaces.all().size() + filling_.size() + room_for_program < wire_bounds::held_spaces_max;
+}
+
 // ---- looking
 
 void space_keeper::look(std::set<std::string> const& changed) {
     auto const& state = node_.context.state;
     if (!state.is(node_stage::running) || !state.is(node_health::sound)) return;
-    for (auto const& space : changed) store_request(space);
-    if (!is_needed()) {
-        members_.clear(); // so that it looks at all spaces when it is needed again
-        are_members_stale_ = true;
-        changed_ = missing_ = at_risk_ = {};
-        settling_ = filling_ = {};
-        return detect_failures(false);
+    for (auto const& space : changed) {
+        store_request(space);
+        node_.spaces.note_loss(space, directory().terms_of(space).is_lost());
+        if (directory().terms_of(space).is_lost()) hold_for_operator(space); // before the program's first read
     }
     changed_.insert(changed.begin(), changed.end());
-    if (!std::exchange(is_ticking_, true)) tick_->expires_after(1s, [this] { tick(); });
-    if (!node_.knows_holders() || !state.is(repair_stage::none)) return;
-    if (are_members_stale_) look_at_members();
-    for (auto const& space : std::exchange(changed_, {})) look_at(space);
-    take_some();
+    if (is_needed() && node_.knows_holders() && state.is(repair_stage::none)) {
+        if (are_members_stale_) look_at_members();
+        for (auto const& space : std::exchange(changed_, {})) look_at(space);
+        take_some();
+    }
+    // The members of one disk fail together, so a single machine needs no heartbeats.
+    detect_failures(!named_.empty() && node_.members.view().disks_of(links().roster.members()) > 1);
+    bool const waits = !changed_.empty() || !settling_.empty() || !filling_.empty() || has_estate_;
+    if ((waits || detects_failures_) && !std::exchange(is_ticking_, true)) tick_->expires_after(1s, [this] { tick(); });
 }
 
 void space_keeper::look_at(std::string const& space) {
@@ -210,29 +218,46 @@ void space_keeper::look_at(std::string const& space) {
         if (now < due) settling_[space] = due;
         return now >= due;
     };
-    missing_.erase(space);
-    at_risk_.erase(space);
+    for (auto* const some : {&named_, &missing_, &at_risk_}) some->erase(space);
+    if (is_named(space) && (directory().has_terms(space) || !directory().copies(space).empty())) named_.insert(space);
     if (has_stale_terms(space) && has_settled()) directory().change_terms(space, nullptr);
     // While the entry is pending, the program may have begun a later space.
     if (directory().is_dropped(self(), space) && !directory().is_pending(space)) return let_go(space, {});
-    if (!is_named(space) || !copies_of(space) || directory().holders(space).empty()) return;
-    detect_failures(true);
+    if (directory().terms_of(space).is_lost()) return hold_for_operator(space);
+    if (!named_.contains(space) || directory().holders(space).empty()) return;
     auto const facts = facts_of(space);
     if (facts.copies > 1 && keeping::running_copies(members_, facts) < 2) at_risk_.insert(space);
     auto const chosen = keeping::choose_holders(members_, facts);
     if (!holds(space)) {
         if (!chosen.contains(self()) || !has_source(facts)) return;
+        // A node that listens may have just joined, and be about to say that it has a file. Its copy is then enough.
+        auto const may_join = [&, &linked = links().roster.linked()](auto const& one) {
+            return !members_.contains(one.first) && linked.contains(one.first) &&
+                   !linked.at(one.first).addresses.empty();
+        };
+        if (facts.copies == 1 && std::ranges::any_of(facts.holders, may_join) && !has_settled()) return;
         if (facts.is_young && !members_.at(self()).is_on_probation) return take(space); // copies(2) waits for it
         missing_.insert(space);
     } else if (directory().is_pending(space) || !facts.holders.contains(self())) {
         return;
     } else if (node_.spaces.ended().closed().contains(space)) {
         // A closed replica follows no changes, so it cannot be one of several copies.
-        bool const is_needed = (facts.copies > 1 && chosen.contains(self())) || is_only_source(facts, chosen);
-        if (is_needed && has_settled()) node_.spaces.take_up(space);
+        bool const is_chosen = chosen.contains(self());
+        bool const is_needed = (is_chosen && chosen.size() > 1) || is_only_source(facts, chosen);
+        if (has_room() && ((is_chosen && is_handed_over(facts)) || (is_needed && has_settled())))
+            node_.spaces.take_up(space);
     } else if (keeping::is_surplus(members_, facts, chosen, self()) && has_settled()) {
         let_go(space, chosen);
     }
+}
+
+/// A copy of a lost space may have a part of its data. So it stays open for a restore, but the program loses it.
+void space_keeper::hold_for_operator(std::string const& space) {
+    if (node_.spaces.ended().closed().contains(space)) return node_.spaces.take_up(space);
+    if (!node_.spaces.is_of_program(space)) return;
+    if (!node_.context.has_file()) return let_go(space, {});
+    settling_[space] = node_.context.now(); // in case it fails
+    node_.spaces.end(node_.spaces.at(space), std::nullopt, [](boost::system::error_code) {});
 }
 
 // ---- taking and letting go
@@ -243,7 +268,7 @@ void space_keeper::take_some() {
         auto const& [space, since] = one;
         return now >= since + filling_time || (!directory().is_pending(space) && directory().is_filled(self(), space));
     });
-    for (auto* const queue : {&bequeathed_, &inherited_, &missing_})
+    for (auto* const queue : {&inherited_, &missing_})
         while (filling_.size() < moves_max && !queue->empty()) take(queue->extract(queue->begin()).value());
     auto const is_pending = [this](auto const& one) { return directory().is_pending(one.first); };
     if (has_estate_ && inherited_.empty() && std::ranges::none_of(filling_, is_pending)) {
@@ -255,8 +280,7 @@ void space_keeper::take_some() {
 void space_keeper::take(std::string const& space) {
     auto const& holders = directory().holders(space);
     if (holders.empty() || !is_named(space) || holds(space) || dropping_.contains(space) ||
-        directory().is_dropped(self(), space) ||
-        node_.spaces.all().size() + filling_.size() + room_for_program >= wire_bounds::held_spaces_max)
+        directory().is_dropped(self(), space) || !has_room())
         return;
     links().lines.keep(space);
     filling_[space] = node_.context.now();
@@ -283,34 +307,9 @@ void space_keeper::let_go(std::string const& space, std::set<node_id> const& wit
                         node_.context.guarded([this, space](boost::system::error_code) { ending_.erase(space); }));
 }
 
-// ---- leaves
-
-void space_keeper::inherit(std::set<std::string> spaces) {
-    bequeathed_ = std::move(spaces);
-    if (!bequeathed_.empty()) wake();
-}
-
-std::size_t space_keeper::copies_now(std::string const& space) const {
-    std::set<std::string_view> disks;
-    for (auto const& [n, stay] : directory().holders(space)) {
-        auto const m = members_.find(n);
-        if (m == members_.end() || !directory().is_filled(n, space)) continue;
-        if (m->second.is != keeping::presence::gone || n == self() || links().roster.linked().contains(n))
-            disks.insert(m->second.disk);
-    }
-    return disks.size();
-}
-
-std::set<node_id> space_keeper::successors(std::string const& space, std::size_t copies_before,
-                                           node_id const& heir) const {
-    auto facts = facts_of(space);
-    facts.holders.erase(self());
-    if (!facts.copies) facts.favourite = heir;
-    if (!facts.copies) facts.copies = copies_before;
-    auto others = members_;
-    others.erase(self());
-    auto chosen = keeping::choose_holders(others, facts);
-    std::erase_if(chosen, [&](node_id const& n) { return others.at(n).is != keeping::presence::running; });
+std::set<node_id> space_keeper::successors(std::string const& space) const {
+    auto chosen = keeping::choose_holders(members_, facts_of(space));
+    std::erase_if(chosen, [&](node_id const& n) { return members_.at(n).is != keeping::presence::running; });
     return chosen;
 }
 

@@ -19,10 +19,7 @@ using namespace std::chrono_literals;
 // ---- one copy
 
 void space_keeper::drop(space_set::body const& s, drop_options const& how, space_set::ending_answer done) {
-    auto const& space = s->name();
-    bool const may_be_kept = node_.members.links() && (!directory().is_current() || !node_.members.view().is_known ||
-                                                       copies_of(space) || requests_.contains(space));
-    if (!may_be_kept) return node_.spaces.end(s, how, std::move(done));
+    if (!node_.members.links()) return node_.spaces.end(s, how, std::move(done));
     node_.context.tasks.spawn(drop_and_tell(s, how), std::move(done));
 }
 
@@ -37,8 +34,25 @@ std::shared_ptr<void> space_keeper::begin_drop(std::string const& space) {
 awaitable<void> space_keeper::drop_and_tell(space_set::body s, drop_options how) {
     auto const space = s->name();
     auto const until_the_end = begin_drop(space);
+    auto const others_dropping = [&] {
+        auto all = directory().terms_of(space).declined;
+        std::erase_if(all, [&](node_id const& n) {
+            return n == self() || !directory().holders(space).contains(n) || !links().roster.linked().contains(n);
+        });
+        return all;
+    };
+    auto const earlier = others_dropping();
     // This comes first, so that a node which sees the drop, and clears the terms, clears this too.
     bool const has_declined = co_await decline(space);
+    // Holders with rights drop one after the other, or each could give its rights to one that goes too. An earlier one
+    // comes first, and then the smaller id. The waits end, because a node that has declined may have the space again.
+    if (has_declined && (s->executor() != node_.context.executor || !s->types().registry.with_rights().empty())) {
+        co_await tell_members(space);
+        auto const comes_first = [&, began = node_.context.now()](node_id const& n) {
+            return node_.context.now() < began + (earlier.contains(n) ? 3s : n < self() ? 1s : 0s);
+        };
+        while (std::ranges::any_of(others_dropping(), comes_first)) co_await node_.context.tasks.sleep(5ms);
+    }
     auto const end = [&](auto done) { node_.spaces.end(std::exchange(s, nullptr), how, done); };
     auto const failed = co_await node_.context.tasks.call<owned_error>(end);
     if (failed) throw boost::system::system_error(failed.code());
@@ -47,7 +61,7 @@ awaitable<void> space_keeper::drop_and_tell(space_set::body s, drop_options how)
 
 /// Returns false if nobody would give the space back to this node.
 awaitable<bool> space_keeper::decline(std::string space) {
-    bool const may_return = node_.context.has_file() && node_.members.view().is_known && copies_of(space);
+    bool const may_return = node_.context.has_file() && node_.members.view().is_known;
     auto const add = [this](holder_entry& e) {
         for (auto const& id : std::vector<std::string>(e.declined.begin(), e.declined.end()))
             if (node_id n; !read_hex(id, n) || !node_.members.is_member(n)) e.declined.erase(id);
@@ -103,6 +117,7 @@ awaitable<void> space_keeper::drop_everywhere(std::string space, std::function<b
         e.incarnation.raise(next);
         e.copies = 0;
         e.least = 0;
+        e.loss = std::uint32_t(space_loss::none);
         e.declined.clear();
     };
     requests_.erase(space);
@@ -132,10 +147,14 @@ awaitable<void> space_keeper::change_terms(std::string space, std::function<void
         if (is_written) co_return;
         co_await tasks.sleep(100ms);
     }
-    throw boost::system::system_error(reworded(
-        node_errc::timed_out, "the space '" + printable(space) +
-                                  "' was not dropped, because this node cannot write to the list of holders; check its "
-                                  "disk, and drop the space again"));
+    throw boost::system::system_error(
+        reworded(node_errc::timed_out,
+                 "nothing was done to the space '" + printable(space) +
+                     "', because this node cannot write to the list of holders; check its disk, and try again"));
+}
+
+awaitable<void> space_keeper::note_loss(std::string space, space_loss loss) {
+    return change_terms(std::move(space), [loss](holder_entry& e) { e.loss = std::uint32_t(loss); });
 }
 
 /// Gives the running members two seconds to save what this node has written about the space, and reads their news.
@@ -157,8 +176,9 @@ awaitable<void> space_keeper::tell_members(std::string space) {
 /// One member tidies up for all. A member that is away may have taken a copy of an earlier incarnation.
 bool space_keeper::has_stale_terms(std::string const& space) const {
     auto const runs = [](auto const& one) { return one.second.is == keeping::presence::running; };
-    return directory().has_terms(space) && directory().copies(space).empty() &&
-           (members_.empty() || members_.begin()->first == self()) && std::ranges::all_of(members_, runs);
+    return directory().has_terms(space) && !directory().terms_of(space).is_lost() &&
+           directory().copies(space).empty() && (members_.empty() || members_.begin()->first == self()) &&
+           std::ranges::all_of(members_, runs);
 }
 
 } // namespace dunlin

@@ -80,8 +80,9 @@ space_lines::space_lines(link_part const& base, departures& removals, node_roste
         auto const disk = roster_.view().disks.find(n);
         // A worker that has just started is not in the roster yet, and a script without a file never is.
         bool const is_sibling = disk == roster_.view().disks.end() || disk->second == node_.settings.disk();
-        if (is_sibling && !node_.settings.folder().empty() && spaces_.ended().closed().contains(name))
-            node_.tasks.spawn(lend_closed(name));
+        if (!spaces_.ended().closed().contains(name)) return;
+        if (is_sibling && !node_.settings.folder().empty()) node_.tasks.spawn(lend_closed(name));
+        directory_.mark_changed(name); // the peer may be handing it over
     });
     for (auto& [name, s] : spaces_.all())
         if (space_directory::lists(name)) directory_.hold(name, false);
@@ -313,8 +314,9 @@ void space_lines::tell_holders(std::string const& name) {
         if ((view.members.contains(n) || roster_.linked().contains(n)) && !is_doubtful) awaited.insert(n);
     }
     name_copies(name, view);
+    bool const is_refused = directory_.terms_of(name).is_lost() && spaces_.is_of_program(name); // the keeper closes it
     bool const may_sync =
-        view.is_known && of_space->second.is_listed && (view.is_founded || !node_.waits_for_cluster());
+        view.is_known && of_space->second.is_listed && (view.is_founded || !node_.waits_for_cluster()) && !is_refused;
     of_space->second.side->tell(view, members, guests, may_sync ? std::optional(awaited) : std::nullopt);
     if (may_sync) await_filling(name, *of_space->second.side);
 }
@@ -330,8 +332,8 @@ void space_lines::name_copies(std::string const& name, cluster_view& view) const
         bool const has_other_disk = all.disks_of(std::array{n, file_.id()}) > 1;
         return has_other_disk && (is_young || !terms.declined.contains(n));
     };
-    bool const may_ask = !terms.copies && !name.starts_with("dunlin") && !spaces_.is_shard(name); // see want_copies
-    bool const wants_copies = is_young || may_ask || terms.wanted(!roster_.disposable().empty()) > 1;
+    bool const is_named = !name.starts_with("dunlin") && !spaces_.is_shard(name);
+    bool const wants_copies = is_young || (is_named ? terms.wanted() > 1 : !roster_.disposable().empty());
     bool const gets_copies = wants_copies && std::ranges::any_of(all.members, could_keep);
     view.replicated_copies = std::min(all.replicated_copies, gets_copies ? 2 : all.disks_of(view.members));
 }

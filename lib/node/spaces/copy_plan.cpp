@@ -1,13 +1,14 @@
 #include "copy_plan.hpp"
 #include "../../../net/system/crypto.hpp"
 #include <algorithm>
+#include <optional>
 #include <tuple>
 
 namespace dunlin::keeping {
 
 namespace {
 /// In the order of choice. A program's own copy comes first, because it stays in any case.
-enum class claim : std::uint8_t { opened, kept, away, filling, favourite, none, declined };
+enum class claim : std::uint8_t { opened, kept, away, filling, none, declined };
 
 struct candidate {
     node_id node;
@@ -24,9 +25,7 @@ std::optional<claim> claim_of(node_id const& n, member const& m, space_facts con
     if (m.is != presence::running) return std::nullopt;
     if (is_filled) return held->second.is_kept ? claim::kept : claim::opened;
     if (held != space.holders.end()) return claim::filling;
-    if (space.declined.contains(n)) return claim::declined;
-    if (n == space.favourite) return claim::favourite;
-    return claim::none;
+    return space.declined.contains(n) ? claim::declined : claim::none;
 }
 
 /// Node ids are random already, so they need no costly hash.
@@ -58,6 +57,9 @@ bool is_rollout(members const& all, std::size_t copies) {
 
 std::set<node_id> choose_holders(members const& all, space_facts const& space) {
     auto ranked = ranked_candidates(all, space);
+    auto const runs = [&](node_id const& n) { return all.at(n).is == presence::running; };
+    auto const first_running = std::ranges::find_if(ranked, runs, &candidate::node);
+    auto const last_resort = first_running == ranked.end() ? std::nullopt : std::optional(first_running->node);
     std::set<node_id> chosen;
     std::map<std::string_view, std::size_t> in_zone;
     auto const choose = [&](candidate const one) {
@@ -76,6 +78,9 @@ std::set<node_id> choose_holders(members const& all, space_facts const& space) {
     std::erase_if(ranked, [](candidate const& c) { return !c.is->is_on_probation || c.has == claim::away; });
     if (space.copies > 1 && !ranked.empty() && std::ranges::none_of(chosen, is_new) && is_rollout(all, space.copies))
         chosen.insert(ranked.front().node);
+    auto const hands_over = [&](auto const& one) { return all.contains(one.first) && all.at(one.first).hands_over; };
+    if (last_resort && std::ranges::none_of(chosen, runs) && std::ranges::any_of(space.holders, hands_over))
+        chosen.insert(*last_resort);
     return chosen;
 }
 

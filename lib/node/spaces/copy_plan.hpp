@@ -3,13 +3,15 @@
 //
 // Like shards, the copies are spread over disks, then over zones, and then by rendezvous hash. Unlike shards, they stay
 // where they are: a new member gets only what is missing. Members on probation come last. But in a rollout one of them
-// gets an extra copy, because the old machines may end without handing anything over.
+// gets an extra copy, because the old machines may end without handing anything over. And any stop may be
+// the last, so while a holder stops, some running member is chosen, even if that is one copy too many.
+//
+// A member that leaves is gone for this plan, like one that has crashed. So it asks nobody to take anything.
 // Cost     The number of members times the number of copies.
 // Threads  These functions only compute. lib/node/membership/space_keeper.hpp calls them.
 #pragma once
 #include "../../../crdt/causal/writer.hpp"
 #include <map>
-#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -27,6 +29,7 @@ struct member {
     std::string disk{};
     std::string zone{}; // empty: a zone of its own
     bool is_on_probation = false;
+    bool hands_over = false; // it stops or leaves, and still answers
     bool operator==(member const&) const = default;
 };
 using members = std::map<node_id, member>;
@@ -40,9 +43,8 @@ struct space_facts {
     std::string name{};
     std::size_t copies = 0; // how many it should have
     std::map<node_id, replica> holders{};
-    std::set<node_id> declined{};       // they have dropped it
-    bool is_young = false;              // a member on probation has begun it
-    std::optional<node_id> favourite{}; // the first to get a copy that is missing
+    std::set<node_id> declined{}; // they have dropped it
+    bool is_young = false;        // a member on probation has begun it
 };
 
 /// The members that should have the space. Those that are no holders must take it.

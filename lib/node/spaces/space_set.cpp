@@ -13,9 +13,13 @@ namespace dunlin {
 
 /// A ref may keep its space for longer than the event loop exists.
 static std::shared_ptr<space_body> make_space_body(space_setup setup) {
-    auto const life = life_of_context(setup.executor);
-    return {new space_body(std::move(setup)),
-            [life](space_body* s) { life.expired() ? keep_until_exit(s) : delete s; }};
+    auto const destroy = [life = life_of_context(setup.executor)](space_body* s) {
+        if (life.expired()) return keep_until_exit(s);
+        auto const threads = s->context().setup.threads; // any thread of a threaded_node may have the last handle
+        thread_check::borrowed_lock const locked(*threads);
+        delete s;
+    };
+    return {new space_body(std::move(setup)), destroy};
 }
 
 /// It is no alarm, because the variables that the program's handler uses may be gone already.
@@ -185,7 +189,8 @@ void space_set::route_to_node(space_setup& setup) {
         setup.node_memory_setting = setting_text("node_memory", std::to_string(limit));
     }
     setup.needs_detector = [this, on_node, name](bool is) { on_node([this, name, is] { use_detector(name, is); }); };
-    setup.want_copies = [this, on_node, name] { on_node([this, name] { want_copies(name); }); };
+    if (wants_note_of_job)
+        setup.wants_note_of_job = [this, weak = node_.body] { return !weak.expired() && wants_note_of_job(); };
     setup.is_restored = [this, weak = node_.body] { return !weak.expired() && file_.may_be_restored(); };
     if (when_archived)
         setup.when_archived = [this, on_node, name, executor](std::chrono::nanoseconds patience,
@@ -294,6 +299,11 @@ space space_set::named_by_program(std::string const& name, any_io_executor execu
                 reworded(node_errc::bad_name, "'" + printable(name) + "' is " +
                                                   (sharded_.contains(name) ? "a sharded space" : "a shard") +
                                                   " in this program, and no ordinary space; use sharded()"));
+        if (lost_.contains(name))
+            throw boost::system::system_error(
+                reworded(node_errc::no_holder, "the space '" + printable(name) +
+                                                   "' was lost with its last holder; bring it back with `dunlin spaces "
+                                                   "restore`, or give it up with `dunlin spaces drop`"));
         if (is_open && name != "main" && !of_program_.contains(name))
             boost::asio::post(node_.executor, node_.guarded([this, name] { links->named(name); }));
         auto const going = letting_go_.erase(name) ? open_.at(name) : nullptr;
@@ -314,6 +324,11 @@ space space_set::named_by_program(std::string const& name, any_io_executor execu
 void space_set::note_sharded(std::string const& name) {
     std::lock_guard const lock(mutex_);
     sharded_.insert(name);
+}
+
+void space_set::note_loss(std::string const& name, bool is_lost) {
+    std::lock_guard const lock(mutex_);
+    is_lost ? void(lost_.insert(name)) : void(lost_.erase(name));
 }
 
 void space_set::note_restored(by_name<std::uint32_t> const& copies) {

@@ -47,7 +47,7 @@ public:
     /// The node has dropped a space, with these heads, without waiting for a copy elsewhere.
     std::function<void(std::string const&, bytes_view heads)> on_discarded;
     std::function<void(std::string const&, std::chrono::nanoseconds patience, ending_answer)> when_archived;
-    std::function<void(std::string const&)> want_copies; // see space_setup
+    std::function<bool()> wants_note_of_job; // see space_setup
 
     /// The executor of a shard, and nothing for other spaces. Empty if the node has no sharded space.
     std::function<std::optional<any_io_executor>(std::string const&)> shard_executor;
@@ -81,6 +81,9 @@ public:
     space named_by_program(std::string const& name, any_io_executor executor);
     /// From now on, the program gets no ordinary space with this name or that of a shard.
     void note_sharded(std::string const& name);
+    /// named_by_program() refuses a lost space.
+    void note_loss(std::string const& name, bool is_lost);
+    std::set<std::string, std::less<>> const& lost() const { return lost_; }
     /// For the named spaces of a new cluster, and the copies that each has asked for. The roster learns of these, and
     /// that no program has opened the spaces. Until then the file remembers them.
     void note_restored(by_name<std::uint32_t> const& copies);
@@ -144,8 +147,9 @@ private:
     owned_error shut_out_; // why no further space opens
     data_file& file_;
     by_name<body> open_;
-    std::mutex mutex_; // for these three sets and changes of open_, and for named() on other threads
+    std::mutex mutex_; // for these four sets and changes of open_, and for named() on other threads
     std::set<std::string> of_program_, sharded_, letting_go_;
+    std::set<std::string, std::less<>> lost_;
     std::map<std::string, std::uint32_t> restored_;
     bool is_restored_unsaved_ = false;
 

@@ -12,16 +12,12 @@ namespace dunlin::rules {
 namespace {
 std::string binding_name(struct_ops::member const& m) { return cascade_lines(m.rules->cascade_from) + m.name; }
 
-std::uint64_t hash_of_target(std::string const& space, std::string const& key) { return hash64(space + '\0' + key); }
-
 /// Nothing if a program without the rule has set the reference, or the target was copied to another space.
 std::optional<std::uint64_t> bound_life(object const& o, struct_ops::member const& m, std::uint64_t target) {
     auto const* const field = struct_ops::find_own_field(o.value(), binding_name(m), "Rs");
     if (!field) return std::nullopt;
-    auto const bytes = raw_register('s').shown(field);
-    decoder in(bytes);
-    auto const life = in.u64();
-    return in.u64() == target ? std::optional(life) : std::nullopt;
+    auto const found = binding::in(field);
+    return found.target == target ? std::optional(found.life) : std::nullopt;
 }
 
 /// type, key -> exists, its life, the token of its beginning
@@ -44,7 +40,7 @@ struct child_name {
 bool is_orphan_of(ended_target const& target, object const& o, std::string const& field, remaining_children& left) {
     auto const& m = member_of(o, field);
     if (!o.live() || !refers_to(o, m, target.key)) return false;
-    auto const life = bound_life(o, m, hash_of_target(target.space, target.key));
+    auto const life = bound_life(o, m, binding::hash_of(target.space, target.key));
     if (!life) return !target.exists;
     if (std::ranges::count(target.lives, *life)) return true;
     left.lives.insert(*life);
@@ -222,12 +218,12 @@ void bind_to_life(kind_registry& schema, object& o, struct_ops::member const& m,
     if (!target) return raw_register('s').erase(field);
     encoder bytes;
     bytes.u64(target->life);
-    bytes.u64(hash_of_target(space, target->key));
+    bytes.u64(binding::hash_of(space, target->key));
     raw_register('s').offer(field, bytes.view());
 }
 
 bool has_lost_target(object const& o, struct_ops::member const& m, std::string const& space, object const& target) {
-    auto const life = bound_life(o, m, hash_of_target(space, target.key));
+    auto const life = bound_life(o, m, binding::hash_of(space, target.key));
     return life && (!target.live() || target.life() != *life);
 }
 

@@ -64,8 +64,8 @@ struct space_setup {
         when_archived;
     /// A peer has pushed entries. Empty unless the node is a worker.
     std::function<void()> after_push;
-    /// Asks the node to keep a named space on a second disk, because a receipt waits for that.
-    std::function<void()> want_copies = [] {};
+    /// Called when a job succeeds. Returns true if it must leave a note (lib/jobs/ended_job.hpp).
+    std::function<bool()> wants_note_of_job = [] { return false; };
     /// True if the cluster may come from a restore. Call it only on the node's executor.
     std::function<bool()> is_restored = [] { return false; };
     std::function<void(node_alarm const&)> alarm = [](auto&) {}; // shows a message to the operator

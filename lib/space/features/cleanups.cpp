@@ -50,6 +50,14 @@ bool is_hash_of(std::string const& hash, char kind, bytes_view value) {
     return sortable.size() > 1 && hash == hash_of_sortable(sortable.substr(2));
 }
 
+std::uint64_t binding::hash_of(std::string const& space, std::string const& key) { return hash64(space + '\0' + key); }
+
+binding binding::in(void const* field) {
+    auto const bytes = raw_register('s').shown(field);
+    decoder from(bytes);
+    return {from.u64(), from.u64()};
+}
+
 cleanups::cleanups(space_parts const& parts, std::function<object_type&()> note_type)
     : space_(parts), note_type_(std::move(note_type)) {
     parts.turns.erase_later = [this](object const& o) {

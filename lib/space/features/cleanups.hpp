@@ -41,6 +41,15 @@ std::string hash_of_key(bytes_view key);
 /// True if the value has this hash, as a plain value or as an optional one.
 bool is_hash_of(std::string const& hash, char kind, bytes_view value);
 
+/// What a reference with a cascade has stored about its target (lib/service/rules/references.hpp).
+struct binding {
+    std::uint64_t life = 0, target = 0;
+
+    static std::uint64_t hash_of(std::string const& space, std::string const& key);
+    /// Reads a field "dunlin.cascade TYPE FIELD".
+    static binding in(void const* field);
+};
+
 class cleanups final : public space_observer {
 public:
     using names = std::map<std::string, std::vector<std::string>>; // field -> hashes_of_name()

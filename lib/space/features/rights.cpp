@@ -37,16 +37,17 @@ std::optional<std::uint64_t> rights::place_in(object& o, bounded_counter const& 
 
 rights::rights(space_parts const& parts, move_witnesses const& witnesses)
     : context_(parts.context), types_(parts.types.registry), offers_(parts.types.registry.of(struct_of<heir_offer>())),
-      log_(parts.log), gossip_(parts.gossip), objects_(parts.objects), turns_(parts.turns), contact_(gossip_.contact()),
-      witnesses_(witnesses), time_(*context_.setup.clock), known_(log_.known()), table_(context_.table),
-      removed_(parts.runs.removed()), self_(context_.self), has_file_(parts.file.exists()),
+      log_(parts.log), gossip_(parts.gossip), objects_(parts.objects), turns_(parts.turns), lister_(parts.lister),
+      contact_(gossip_.contact()), witnesses_(witnesses), time_(*context_.setup.clock), known_(log_.known()),
+      table_(context_.table), removed_(parts.runs.removed()), self_(context_.self), has_file_(parts.file.exists()),
       record_(context_, parts.file, known_), timer_(context_.make_timer()) {}
 rights::~rights() = default;
 
 bool rights::is_ours(std::uint32_t slot) const { return table_.id(slot).node == table_.id(self_).node; }
-std::int64_t rights::reserve(account const& a) const {
-    auto sum = saturated(a.counter->reserve([this](std::uint32_t slot) { return is_ours(slot); }));
-    return removed_.empty() ? sum : saturated(wide_int(sum) + inherited(*a.counter));
+std::int64_t rights::reserve(account const& a) const { return reserve(*a.counter); }
+std::int64_t rights::reserve(bounded_counter const& c) const {
+    auto sum = saturated(c.reserve([this](std::uint32_t slot) { return is_ours(slot); }));
+    return removed_.empty() ? sum : saturated(wide_int(sum) + inherited(c));
 }
 
 rights::account* rights::find_or_make(object& o, bounded_counter& c, std::uint64_t place) {
@@ -88,8 +89,9 @@ void rights::changed_by_peer(object& o, bool wish) {
 
 void rights::cold_object_changed(object_type& type, std::string_view key, object_change const& change) {
     constexpr std::size_t loads_max = 1024; // beyond that the wish is ignored; the peer repeats it
+    if (is_call_for_heir(type, key)) offer_to_inherit();
     if (!type.holds_rights || change.cause != change_cause::entry) return;
-    offer_to_inherit(change.at);
+    if (is_by_guest(change.at)) offer_to_inherit();
     if (objects_.cache().loads() >= loads_max || !wishes(type, change.delta)) return;
     auto opened = [this](boost::system::error_code, object* o) {
         if (!o) return;

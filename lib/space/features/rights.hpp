@@ -57,7 +57,7 @@
 
 namespace dunlin {
 
-struct heir_offer {
+struct heir_offer { // object key: "heir", or "wanted" for a node that needs one
     latest<std::uint32_t> run;
 };
 DUNLIN_OBJECT_AS("dunlin.heir", heir_offer, run)
@@ -115,13 +115,15 @@ public:
     /// For a node without a file that stops: gives all its rights to a linked member. Returns the entry that says so,
     /// which is none if there were no rights. Returns nothing if no member can take them now.
     std::optional<dot> bequeath();
-    /// The same before a drop of the space, which may still be refused.
-    std::optional<dot> give_all();
+    /// The same before a drop of the space, which may still be refused. It includes the objects in the file. If no
+    /// holder can take the rights now, it asks for one, and `done` gets false.
+    void pass_on(std::function<void(bool)> done, std::int64_t after = -1);
 
     // ---- events
     void object_changed(object& o, object_change const& change) override {
+        if (change.remote && is_call_for_heir(*o.type(), o.key)) offer_to_inherit();
         if (!o.type()->holds_rights || !change.remote || change.cause != change_cause::entry) return;
-        offer_to_inherit(change.at);
+        if (is_by_guest(change.at)) offer_to_inherit();
         changed_by_peer(o, wishes(*o.type(), change.delta));
     }
     /// Loads the object if the peer wishes for rights.
@@ -194,6 +196,7 @@ private:
     gossip_runner const& gossip_;
     space_objects& objects_;
     space_turns& turns_;
+    object_lister& lister_;
     cluster_contact const& contact_;
     move_witnesses const& witnesses_;
     clock& time_;
@@ -210,6 +213,7 @@ private:
     std::list<std::pair<counter_name, std::int64_t>> holds_; // oldest first; without an object if the type has moved
     std::unique_ptr<timer> timer_;
     instant timer_at_ = instant::max(); // when the timer fires
+    instant next_call_for_heir_{};
     bool posted_ = false, stopped_ = false, stepping_ = false, has_offered_ = false;
 
     template <class F> static void each_counter(object& o, F f) { // f(counter, place)
@@ -225,9 +229,18 @@ private:
     /// Calls f(slot, rights, the member of left_pockets that counts them).
     template <class F> void each_left_pocket(bounded_counter const& c, F f) const;
     wide_int release(bounded_counter& c, bool withheld_too);
-    /// Changes of other nodes were joined into this object. `wish`: they may contain a wish for rights.
-    void offer_to_inherit(dot change);
+    bool is_by_guest(dot change) const { return !context_.cluster.members.contains(table_.id(change.slot()).node); }
+    bool is_call_for_heir(object_type const& type, std::string_view key) const {
+        return &type == &offers_ && key == "wanted";
+    }
+    bool may_inherit(node_id const& n) const;
+    void offer_to_inherit();
+    void call_for_heir();
     std::optional<std::uint32_t> heir() const;
+    std::int64_t reserve(bounded_counter const& c) const;
+    bool has_own(object& o) const;
+    bool give_own(object& o);
+    /// Changes of other nodes were joined into this object. `wish`: they may contain a wish for rights.
     void changed_by_peer(object& o, bool wish);
     /// True if the delta contains a wish for rights.
     bool wishes(object_type const& type, bytes_view delta) const;

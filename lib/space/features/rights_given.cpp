@@ -153,11 +153,25 @@ bool rights::wishes(object_type const& type, bytes_view delta) const {
     return false;
 }
 
-/// A gift can name only a run that has made an entry. So a member makes one when a node without a file uses rights.
-void rights::offer_to_inherit(dot change) {
-    if (has_offered_ || known_[self_].number) return;
-    auto const& members = context_.cluster.members;
-    if (!members.contains(context_.setup.node) || members.contains(table_.id(change.slot()).node)) return;
+bool rights::may_inherit(node_id const& n) const {
+    auto const& cluster = context_.cluster;
+    return (cluster.members.empty() ? cluster.others : cluster.members).contains(n);
+}
+
+void rights::call_for_heir() {
+    if (time_.steady_now() < next_call_for_heir_) return;
+    next_call_for_heir_ = time_.steady_now() + std::chrono::milliseconds(500); // a holder may come later
+    objects_.visit(offers_, "wanted", [this](object* o, bool) {
+        if (!o || stopped_ || !turns_.may_housekeep()) return;
+        static_cast<heir_offer*>(o->value())->run = std::uint32_t(context_.setup.chance->next());
+        turns_.seal();
+    });
+}
+
+/// A gift can name only a run that has made an entry. So a member makes one when a node without a file uses rights, or
+/// a holder calls for an heir.
+void rights::offer_to_inherit() {
+    if (has_offered_ || known_[self_].number || !may_inherit(context_.setup.node)) return;
     has_offered_ = true;
     auto const write = [this](object* o, bool) {
         has_offered_ = o && !stopped_ && turns_.may_housekeep();
@@ -174,9 +188,7 @@ std::optional<std::uint32_t> rights::heir() const {
     for (auto slot = std::uint32_t(known_.size()); slot--;)
         if (known_[slot].number) {
             auto const& run = table_.id(slot);
-            if (context_.cluster.members.contains(run.node) && contact_.is_linked(run.node) &&
-                !known_.closed().is_retired(run))
-                return slot;
+            if (may_inherit(run.node) && contact_.is_linked(run.node) && !known_.closed().is_retired(run)) return slot;
         }
     return std::nullopt;
 }
@@ -186,35 +198,60 @@ std::optional<dot> rights::bequeath() {
     for (auto& [name, a] : accounts_)
         if (a.has_wished && turns_.may_housekeep()) a.counter->want_no_more();
     stop();
-    return give_all();
+    dot last;
+    for (auto& [name, type] : types_)
+        for (auto* const o : type->holds_rights ? type->by_hash->all() : std::vector<object*>()) {
+            if (!has_own(*o)) continue;
+            if (!give_own(*o)) return std::nullopt;
+            last = dot(self_, known_[self_].number);
+        }
+    return last;
 }
 
-std::optional<dot> rights::give_all() {
-    auto const kept_in = [this](bounded_counter const& c) {
-        return saturated(c.reserve([this](std::uint32_t slot) { return is_ours(slot); }));
-    };
-    std::vector<bounded_counter*> counters;
-    for (auto& [name, type] : types_)
-        if (type->holds_rights)
-            for (auto* const o : type->by_hash->all())
-                each_counter(*o, [&](bounded_counter& c, std::uint64_t) {
-                    if (c.available() > 0 || kept_in(c) > 0) counters.push_back(&c);
-                });
-    if (counters.empty()) return dot();
+bool rights::has_own(object& o) const {
+    bool any = false;
+    each_counter(o, [&](bounded_counter& c, std::uint64_t) { any = any || c.available() > 0 || reserve(c) > 0; });
+    return any;
+}
+
+/// Returns false if no holder can take them now.
+bool rights::give_own(object& o) {
     auto const to = heir();
-    if (!to || !turns_.may_housekeep()) return std::nullopt;
+    if (!to || !turns_.may_housekeep()) return false;
     turns_.seal();
-    for (auto* const c : counters) {
-        if (auto const kept = kept_in(*c); kept > 0) {
+    each_counter(o, [&](bounded_counter& c, std::uint64_t) {
+        if (auto const kept = reserve(c); kept > 0) {
+            auto const moved = c.pocket(kept);
             turns_.seal();
-            auto const moved = c->pocket(kept);
-            turns_.seal();
-            c->confirm(moved);
+            c.confirm(moved);
         }
-        c->give(*to, c->available());
-    }
-    turns_.seal();
-    return dot(self_, known_[self_].number);
+        if (c.available() > 0) c.give(*to, c.available());
+        turns_.seal();
+    });
+    return true;
+}
+
+void rights::pass_on(std::function<void(bool)> done, std::int64_t after) {
+    constexpr std::size_t page_objects = 512;
+    if (types_.with_rights().empty()) return done(true);
+    auto const give = [this, done](boost::system::error_code ec, auto const& page, std::int64_t last, bool is_end) {
+        std::vector<type_and_key> found;
+        for (auto const& o : page)
+            if (has_own(*o)) found.push_back({o->type(), o->key});
+        if (!found.empty() && !heir()) call_for_heir();
+        if (ec || (!found.empty() && !heir())) return done(false);
+        auto const results = std::make_shared<std::vector<bool>>();
+        auto const end_one = [this, done, last, is_end, results, count = found.size() + 1](bool is_given) {
+            results->push_back(is_given);
+            if (results->size() < count) return;
+            bool const are_given = !std::ranges::count(*results, false);
+            is_end || !are_given ? done(are_given) : context_.post([this, done, last] { pass_on(done, last); });
+        };
+        for (auto const& one : found)
+            objects_.visit(*one.type, one.key, [this, end_one](object* o, bool) { end_one(o && give_own(*o)); });
+        end_one(true);
+    };
+    lister_.list(nullptr, after, page_objects, context_.while_running(give));
 }
 
 } // namespace dunlin

@@ -225,12 +225,6 @@ space_waits::wait& space_waits::add_with_deadline(std::vector<wait>& to, nanosec
     return w;
 }
 
-void space_waits::want_second_disk() const {
-    auto const& cluster = context_.cluster;
-    if (cluster.is_known && cluster.replicated_copies > 1 && cluster.disks_of(cluster.members) < 2)
-        context_.setup.want_copies();
-}
-
 std::size_t space_waits::needed(std::size_t copies) const {
     if (copies != receipt::second_machine) return copies;
     auto const& cluster = context_.cluster;
@@ -270,7 +264,6 @@ void space_waits::copies_changed() {
         post(w.handler, {});
         return true;
     });
-    if (std::ranges::count(copied_, receipt::second_machine, &wait::copies)) want_second_disk();
 }
 
 void space_waits::check_entries() {

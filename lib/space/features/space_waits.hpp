@@ -100,7 +100,6 @@ private:
     nanoseconds left_of_first_wait(nanoseconds length);
     void look_for_data(nanoseconds pause, instant since, done_handler handler);
     std::size_t needed(std::size_t copies) const;
-    void want_second_disk() const;
     /// The number of disks that hold the change. Those on probation count as one, until a proven member has it too.
     std::size_t copies_of(dot change) const;
     void watch_copies_until(instant time);

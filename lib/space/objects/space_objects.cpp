@@ -189,7 +189,8 @@ void space_objects::visit(object_type& type, std::string const& key, std::functi
         if (o) unpin(*o);
         context_.observer().changes_ended();
     });
-    if (context_.ended() || context_.state.is_rebuilding() || find(type, key)) return open(type, key, std::move(look));
+    if (context_.ended() || !file_.exists() || context_.state.is_rebuilding() || find(type, key))
+        return open(type, key, std::move(look));
     if (cache_.load({&type, key}, std::move(look))) load(type, key);
 }
 

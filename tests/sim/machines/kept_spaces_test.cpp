@@ -171,13 +171,35 @@ TEST(kept_plan, gives_a_young_space_a_member_that_is_past_probation) {
     EXPECT_EQ(p.chosen(), numbers{4});
 }
 
+TEST(kept_plan, chooses_a_running_member_while_the_last_holder_stops) {
+    plan p(3);
+    p.space.copies = 1;
+    p.keep_at({0});
+    p.members[plan::id(0)].is = dunlin::keeping::presence::away;
+    p.space.declined = {plan::id(1)};
+    EXPECT_EQ(p.chosen(), numbers{0});
+    p.members[plan::id(0)].hands_over = true;
+    EXPECT_EQ(p.chosen(), (numbers{0, 2}));
+    p.members.erase(plan::id(2));
+    EXPECT_EQ(p.chosen(), (numbers{0, 1}));
+}
+
 // ---- keeping
 
-TEST(kept_spaces, are_none_unless_somebody_asks) {
+TEST(kept_spaces, are_three_by_default_or_one_on_each_machine) {
+    for (std::size_t const machines : {1, 2, 3, 5}) {
+        tenants c(2 * machines, seed(1), [](std::size_t i, dunlin::options& o) { o.disk(host(i / 2)); });
+        bill(c, 0, "t", 7);
+        c.advance(1s);
+        EXPECT_EQ(copies_of(c, "t"), std::min<std::size_t>(machines, 3));
+        EXPECT_EQ(matches::status(c, 0).at("detects_failures"), machines > 1);
+    }
+}
+
+TEST(kept_spaces, leave_no_work_when_the_last_one_is_gone) {
     tenants c(3, seed(1));
     bill(c, 0, "t", 7);
     c.advance(1min);
-    EXPECT_EQ(holders_of(c, "t"), numbers{0});
     EXPECT_FALSE(drop_all(c, 0, "t"));
     c.advance(10s);
     EXPECT_FALSE(directory_at(c, 0).has_terms());
@@ -311,13 +333,16 @@ TEST(kept_spaces, are_filled_from_a_space_that_was_closed_at_once) {
 
 // ---- leaves and rollouts
 
-TEST(kept_spaces, keep_their_number_in_a_leave_although_nobody_has_asked) {
+TEST(kept_spaces, keep_their_number_in_a_leave) {
     tenants c(5, seed(9));
+    for (int k = 0; k < 3; ++k) ask_for(c, 0, tenant(k), std::uint32_t(k + 1));
     for (std::size_t i = 0; i < 3; ++i)
         for (int k = int(i); k < 3; ++k) bill(c, i, tenant(k), 1);
     c.advance(2s);
     ASSERT_FALSE(matches::close(c, 1, tenant(2)));
     leave_cluster(c, 0);
+    for (int k = 0; k < 3; ++k) EXPECT_GE(copies_of(c, tenant(k)), std::size_t(k + 1)) << k;
+    c.advance(20s); // the heir has taken all of them, to look for rights
     for (int k = 0; k < 3; ++k) EXPECT_EQ(copies_of(c, tenant(k)), std::size_t(k + 1)) << k;
     c.node(1).leave(20s, [](error_code) {});
     leave_cluster(c, 2);
@@ -465,7 +490,7 @@ TEST(kept_spaces, go_with_the_last_node_that_has_opened_them) {
     EXPECT_EQ(holders_of(c, "t"), numbers());
     EXPECT_EQ(billed(c, 0, "t"), 0);
     c.advance(10s);
-    EXPECT_EQ(holders_of(c, "t"), numbers{0}) << "the number has ended with the space";
+    EXPECT_EQ(directory_at(c, 0).terms_of("t").copies, 0U) << "the number has ended with the space";
     ASSERT_FALSE(drop_all(c, 0, "t"));
     expect_no_trace(c);
 }
@@ -546,8 +571,6 @@ TEST(kept_spaces, that_were_dropped_hold_up_no_removal) {
     EXPECT_FALSE(directory_at(c, 0).spaces().contains("t"));
 }
 
-// ---- histories
-
 /// The node must hold the space already, or it would get a copy only because of this test.
 void expect_to_spend(cluster& c, std::size_t i, std::string const& space, std::int64_t coins) {
     auto const outcome = c.run(i, [&](dunlin::node& n) -> awaitable<std::string> {
@@ -558,6 +581,162 @@ void expect_to_spend(cluster& c, std::size_t i, std::string const& space, std::i
         co_return "";
     });
     EXPECT_EQ(outcome, "") << coins << " coins of " << space << " at node " << i;
+}
+
+TEST(kept_spaces, get_the_rights_of_a_node_that_drops_its_copy) {
+    for (bool const is_restarted : {false, true}) { // then the counters are only in the file
+        tenants c(3, seed(26));
+        for (auto const* const key : {"a", "b"})
+            matches::edit(
+                c, 0, "t", [](matches::board& b) { b.coins.deposit(5); }, key);
+        c.advance(2s);
+        if (is_restarted) c.stop(0), c.restart(0), c.advance(5s);
+        ASSERT_FALSE(matches::drop(c, 0, "t"));
+        expect_to_spend(c, 1, "t", 5);
+    }
+}
+
+TEST(kept_spaces, get_the_rights_of_nodes_that_drop_at_about_the_same_time) {
+    for (std::uint64_t k = 0; k < 12; ++k) {
+        tenants c(3, seed(60 + k));
+        for (std::size_t const i : {0, 1}) matches::edit(c, i, "t", [](matches::board& b) { b.coins.deposit(5); });
+        c.advance(2s);
+        auto const first = matches::begin_drop(c, 0, "t");
+        c.advance(k * k * 100us);
+        ASSERT_FALSE(matches::drop(c, 1, "t"));
+        c.advance(5s);
+        ASSERT_EQ(*first, error_code());
+        expect_to_spend(c, 2, "t", 10);
+    }
+}
+
+TEST(kept_spaces, pass_rights_on_between_nodes_without_files) {
+    tenants c(2, seed(29), [](std::size_t, dunlin::options& o) { o.data(":memory:"); });
+    matches::edit(c, 0, "t", [](matches::board& b) { b.coins.deposit(5); });
+    billed(c, 1, "t");
+    ASSERT_FALSE(matches::drop(c, 0, "t"));
+    expect_to_spend(c, 1, "t", 5);
+}
+
+// ---- losses
+
+error_code opening(cluster& c, std::size_t i) {
+    try {
+        billed(c, i, "t");
+    } catch (boost::system::system_error const& e) { return e.code(); }
+    return {};
+}
+
+void force_out(cluster& c, std::size_t by, std::string const& lost) {
+    value_of(call<bool>(c, by, [&](dunlin::node& n, auto done) { n.force_remove(lost, done); }));
+}
+
+TEST(a_lost_space, cannot_be_opened_until_an_operator_has_decided) {
+    for (std::string const decision : {"restored", "drop"}) {
+        tenants c(4, seed(27));
+        c.begin_with(1);
+        auto const lost = dunlin::hex_of(c.node(0).id());
+        c.kill(0);
+        c.advance(10s);
+        auto const early = c.node(1).space("t"); // a request has come while the holder was away
+        c.stop(3);
+        force_out(c, 2, lost);
+        c.advance(2s);
+        c.restart(3);
+        EXPECT_TRUE(opening(c, 3)) << "it has not heard of the loss yet";
+        c.advance(1min);
+        for (std::size_t const i : {1, 2, 3}) EXPECT_EQ(opening(c, i), dunlin::node_errc::no_holder) << i;
+        EXPECT_TRUE(early.body()->stopped());
+        EXPECT_TRUE(health_says(c, 2, "the space 't' is lost"));
+        for (auto const& step : {std::string("begin"), decision})
+            EXPECT_EQ(answer_to(c, 2, {"spaces", "t", step}), "{}");
+        c.advance(2s);
+        bill(c, 1, "t", 1, 3);
+        EXPECT_EQ(billed(c, 3, "t"), 1);
+        EXPECT_FALSE(health_says(c, 2, "is lost"));
+    }
+}
+
+TEST(a_lost_space, is_refused_to_a_program_that_has_just_started) {
+    tenants c(2, seed(30), [](std::size_t i, dunlin::options& o) { o.join(i ? "n0:1" : ""); });
+    ask_for(c, 1, "t", 1);
+    bill(c, 1, "t", 7);
+    c.advance(1s);
+    auto const lost = dunlin::hex_of(c.node(1).id());
+    c.kill(1);
+    c.advance(10s);
+    force_out(c, 0, lost);
+    for (int k = 0; k < 2; ++k) {
+        c.stop(0);
+        c.restart(0);
+        EXPECT_TRUE(opening(c, 0)) << "the only member";
+    }
+    auto const fresh = c.add([](std::size_t, dunlin::options& o) { o.join("n0:1"); });
+    c.restart(fresh);
+    EXPECT_TRUE(opening(c, fresh));
+}
+
+// ---- histories
+
+/// Members leave, or lose their disks, and any node may be killed meanwhile. Whoever opens the space gets all that was
+/// confirmed, or a refusal if all copies are gone.
+void random_moves(std::uint64_t of_seed) {
+    SCOPED_TRACE("seed " + std::to_string(of_seed));
+    std::mt19937_64 dice(of_seed);
+    platform c(of_seed, without_options, shards(2, 3));
+    c.start(4);
+    auto const any = [&] { return c.live.at(dice() % c.live.size()); };
+    std::uint32_t copies = 0;
+    long total = 0;
+    for (int round = 0; round < 5 && !testing::Test::HasFailure(); ++round) {
+        SCOPED_TRACE("round " + std::to_string(round));
+        auto const writer = any();
+        ask_for(c, writer, "t", copies = std::uint32_t(1 + dice() % 3));
+        bill(c, writer, "t", 1, copies);
+        ++total;
+        c.advance(15s);
+        auto const holders = holders_of(c, "t");
+        auto const goes = holders.at(dice() % holders.size());
+        auto const id = dunlin::hex_of(c.node(goes).id());
+        if (dice() % 3) {
+            c.node(goes).leave(1min, [](error_code) {});
+            c.advance(dice() % 2 ? dice() % 100'000 * 1us : dice() % 2000 * 1ms);
+            auto const killed = dice() % 2 ? goes : any();
+            bool const has_left = c.node(killed).readiness() == readiness::left;
+            c.kill(killed);
+            c.advance(dice() % 40 * 1s);
+            if (!has_left) c.restart(killed);
+            c.advance(1min);
+            auto const is_member = [&] { return c.node(goes).body()->members.is_member(c.node(goes).id()); };
+            if (c.running(goes) && c.node(goes).readiness() == readiness::ready && is_member()) leave_cluster(c, goes);
+            if (c.running(goes)) c.stop(goes);
+            std::erase(c.live, goes);
+            c.publish(c.live);
+        } else {
+            c.lose(goes);
+            c.advance(2min);
+            force_out(c, any(), id);
+            c.advance(2s);
+            if (holders.size() == 1) {
+                EXPECT_EQ(opening(c, any()), dunlin::node_errc::no_holder);
+                EXPECT_EQ(answer_to(c, any(), {"spaces", "t", "drop"}), "{}");
+                total = 0;
+            }
+        }
+        c.start(1);
+        c.advance(1min);
+        if (total) { EXPECT_GE(copies_of(c, "t"), copies); }
+        EXPECT_EQ(billed(c, any(), "t"), total);
+        for (auto const i : c.live)
+            if (copies_of(c, "t") > 1 && c.node(i).body()->spaces.is_of_program("t")) matches::drop(c, i, "t");
+        for (auto const i : c.live) directory_at(c, i).change_terms("t", [](auto& e) { e.declined.clear(); });
+    }
+}
+
+TEST(kept_spaces, survive_a_random_history_of_moves) { random_moves(seed(28)); }
+
+TEST(heavy_kept_spaces, survive_random_histories_of_moves) {
+    for (std::uint64_t k = 0; k < 40 && !HasFailure(); ++k) random_moves(seed(300 + k));
 }
 
 /// The member that holds the fewest spaces removes the lost one.

@@ -76,6 +76,7 @@ TEST(any_stop, hands_over_a_closed_space_and_one_that_the_other_holder_has_close
 
 TEST(any_stop, names_what_only_its_disk_has) {
     cluster c(2, seed(4));
+    open_single_copy(c, 0, "tenant");
     matches::add_points(c, 0, "tenant", 5);
     c.advance(2s);
     c.disk(1).hangs = true;

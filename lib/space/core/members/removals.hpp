@@ -46,8 +46,6 @@ public:
     void read(node_id const& n, record r) { all_[n] = std::move(r); }
     bool empty() const { return all_.empty(); }
     bool contains(node_id const& n) const { return all_.contains(n); }
-    /// Only valid until the removal is complete.
-    bool has_removed_itself(node_id const& n) const { return contains(n) && all_.at(n).answers.contains(n); }
     std::size_t size() const { return all_.size(); }
     std::vector<node_id> all() const;
     /// The heir that completed the removal of `n`, and so owns its spending rights. Nothing if the removal is not

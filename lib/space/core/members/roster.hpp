@@ -55,7 +55,7 @@ struct foreign_entry {        // object key: "cluster" for a newcomer, "alone" f
 };
 DUNLIN_OBJECT_AS("dunlin.foreign", foreign_entry, node)
 
-/// Only for a member with options::disk, zone or disposable, or one that is leaving. The node writes this object
+/// Only for a member with options::disk, zone or disposable, or a node that is leaving. The node writes this object
 /// itself, before it says that it is a member.
 struct disk_entry { // object key: the node id in hex
     latest<std::string> name;
@@ -77,6 +77,13 @@ inline std::chrono::seconds time_of_identity(std::uint64_t identity) {
     return std::chrono::seconds(std::uint32_t(~identity >> 32));
 }
 
+/// No program can open a lost space until an operator has restored or dropped it (lib/tool/space_commands.cpp).
+enum class space_loss : std::uint8_t {
+    none,
+    lost,    // its last holder was removed, and the archive keeps what it had
+    replaced // the archive may replace that with what the members have now
+};
+
 /// Says that a node holds a space (lib/node/membership/space_directory.hpp).
 struct holder_entry {               // object key: the node id, and a hash of the space's name, both in hex
     latest<std::string> space;      // empty in the entry that says that the node has listed all its spaces
@@ -90,24 +97,17 @@ struct holder_entry {               // object key: the node id, and a hash of th
     // Only in the terms of the space, whose key has "/" in place of the node id:
     latest<std::uint32_t> copies, least; // what a program and the library have asked for, or 0
     set<std::string> declined;           // hex ids of the members that have dropped it
+    latest<std::uint32_t> loss;          // a space_loss
     set<std::uint64_t> dropped;          // only in files of 0.6: the copies for these stays must be deleted
 };
 DUNLIN_OBJECT_AS("dunlin.holder", holder_entry, space, stay, since_ms, began_ms, kept_for, incarnation, copies, least,
-                 declined, dropped)
+                 declined, loss, dropped)
 
 /// What the program of a node declares (lib/node/node_program.hpp). The node writes this object itself.
 struct program_entry { // object key: the node id in hex
     set<std::string> fields;
 };
 DUNLIN_OBJECT_AS("dunlin.program", program_entry, fields)
-
-/// Says that a node is leaving (lib/leave/leave.hpp). The node writes this object itself.
-struct leaving_entry {                         // object key: the node id in hex
-    latest<std::string> heir;                  // the id in hex
-    set<std::string> spaces;                   // the heir must open them
-    map<std::string, set<std::string>> takers; // hex id of another member -> the spaces that it must open
-};
-DUNLIN_OBJECT_AS("dunlin.leaving", leaving_entry, heir, spaces, takers)
 
 struct removed_entry {                             // object key: the id of the removed node in hex
     latest<std::string> heir;                      // hex id of the node that gets the removed node's rights to spend

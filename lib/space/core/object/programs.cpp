@@ -74,6 +74,12 @@ bool programs::add_struct(struct_ops const& type, bool is_used) {
     return has_changed;
 }
 
+struct_ops const* programs::find(std::string const& type) const {
+    std::lock_guard const locked(mutex_);
+    auto const known = own_.find(type);
+    return known == own_.end() || known->second.all.empty() ? nullptr : *known->second.all.begin();
+}
+
 programs::lines programs::own_lines() const {
     lines all;
     for (auto const& [name, known] : own_)

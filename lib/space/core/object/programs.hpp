@@ -40,6 +40,8 @@ public:
     /// Adds a type and the structs in it. One that the program uses takes the place of one that it only has.
     void add(struct_ops const& type, bool is_used);
     lines own() const;
+    /// A struct of this program with that name, or null.
+    struct_ops const* find(std::string const& type) const;
     void set_peers(std::vector<peer> const& all);
     /// The node has stopped, but may stay in memory.
     void end_secrets() const { note_secrets({}); }
