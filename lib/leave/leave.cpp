@@ -44,7 +44,8 @@ void node_leave::begin(std::chrono::nanoseconds deadline) {
 
 awaitable<void> node_leave::run(std::chrono::nanoseconds deadline) {
     begin(deadline);
-    while (is_under_way_) co_await node_.context.tasks.sleep(leave_pause);
+    std::function const has_ended = [this] { return !is_under_way_; };
+    co_await node_.members.news.wait(has_ended);
     if (failure_) throw boost::system::system_error(failure_.code());
 }
 
@@ -63,6 +64,7 @@ awaitable<void> node_leave::attempt() {
         co_await remove_self();
     } catch (boost::system::system_error const& e) { failure_ = e.code(); }
     is_under_way_ = false;
+    node_.members.news.notify();
     node_.spaces.use_detector("dunlin.leave", false);
     waits_for_.clear();
     if (removals.is_removing_self()) co_return;

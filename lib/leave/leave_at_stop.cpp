@@ -151,11 +151,12 @@ awaitable<void> node_leave::before_stop(std::chrono::nanoseconds deadline) {
     if (plan_ == stop_plan::ends && is_disposable) note_end_of_disk(); // the stop can overtake while_serving()
     if (plan_ == stop_plan::ends && !is_under_way_) resume_spaces();   // what was confirmed at SIGTERM is not enough
     node_.spaces.use_detector("dunlin.stop", true);
-    for (auto const until = context.now() + 2s; !links().roster.was_read() && context.now() < until;)
-        co_await context.tasks.sleep(1ms);
-    for (auto const until = context.now() + (is_disposable ? 2000ms : 200ms);
-         staying().empty() && !possible_members(links()).empty() && context.now() < until;)
-        co_await context.tasks.sleep(5ms);
+    std::function const knows_members = [this] { return links().roster.was_read(); };
+    std::function const knows_who_stays = [this] { return !staying().empty() || possible_members(links()).empty(); };
+    std::function const has_no_leave = [this] { return !is_under_way_; };
+    auto const patience = is_disposable ? 2000ms : 200ms;
+    co_await node_.members.news.wait(knows_members, 2s);
+    co_await node_.members.news.wait(knows_who_stays, patience);
     for (auto const& n : links().roster.members()) {
         if (links().roster.linked().contains(n))
             seen_at_[n] = context.now();
@@ -167,10 +168,8 @@ awaitable<void> node_leave::before_stop(std::chrono::nanoseconds deadline) {
     if (is_disposable && !ends_disk() && !is_under_way_) co_await secure_last_copies(deadline);
     bool const leaves = ends_disk();
     if (leaves) co_await leave_with_disk(deadline);
-    while (is_under_way_ && context.now() < deadline) { // the program has asked for that leave
-        is_cancelled_ = true;
-        co_await context.tasks.sleep(5ms);
-    }
+    if (is_under_way_) is_cancelled_ = true; // the program has asked for that leave
+    co_await node_.members.news.wait(has_no_leave, deadline - context.now());
     if (links().departures.is_removing_self()) co_return;
     if (leaves && (context.settings.archive().empty() || !staying().empty()))
         context.alarm({alarm_kind::membership,

@@ -76,6 +76,7 @@ void node_body::stand_in_if_needed() {
 }
 
 void node_body::shards_changed() {
+    members.news.notify();
     stand_in_if_needed();
     if (sharded_) sharded_->wake();
     shard_cleaner.wake();
@@ -200,10 +201,8 @@ void node_body::check_program() {
 
 /// Without `join`, a space waits for nobody. But the file may say that it is lost.
 static awaitable<void> read_directory(node_parts node) {
-    using namespace std::chrono_literals;
-    for (auto const until = node.context.now() + 2s;
-         !node.members.links()->lines.directory().is_current() && node.context.now() < until;)
-        co_await node.context.tasks.sleep(1ms);
+    std::function const is_read = [&] { return node.members.links()->lines.directory().is_current(); };
+    co_await node.members.news.wait(is_read, std::chrono::seconds(2));
 }
 
 void node_body::finish_start(boost::system::error_code ec) {

@@ -8,7 +8,7 @@
 namespace dunlin {
 
 membership::membership(node_context& node, data_file& file, space_set& spaces)
-    : node_(node), file_(file), spaces_(spaces) {
+    : news(node.tasks, node.seams.clock, node.executor), node_(node), file_(file), spaces_(spaces) {
     spaces.links = this;
     node.alarms.with_addresses = [this](std::string text) { return with_addresses(std::move(text)); };
 }

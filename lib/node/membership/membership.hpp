@@ -5,6 +5,7 @@
 // Folder lib/node/membership/: the links, the roster and the removals of a node. Read next: node_roster.hpp (who is a
 // member), space_lines.hpp (who holds which space) and departures.hpp (removing a node).
 #pragma once
+#include "../../call/condition.hpp"
 #include "cluster_identity.hpp"
 #include "cluster_keys.hpp"
 #include "link_alarms.hpp"
@@ -41,6 +42,8 @@ public:
     membership(node_context& node, data_file& file, space_set& spaces);
 
     std::function<void()> on_change;
+    /// Notified when the members, their links, the holders or the catalog may have changed, and when a leave has ended.
+    condition news;
     /// The catalog has changed.
     std::function<void()> on_shards;
     std::function<std::vector<node_id>()> voters;

@@ -192,6 +192,7 @@ bool space_keeper::has_room() const {
 // ---- looking
 
 void space_keeper::look(std::set<std::string> const& changed) {
+    node_.members.news.notify();
     auto const& state = node_.context.state;
     if (!state.is(node_stage::running) || !state.is(node_health::sound)) return;
     for (auto const& space : changed) {

@@ -48,10 +48,15 @@ awaitable<void> space_keeper::drop_and_tell(space_set::body s, drop_options how)
     // comes first, and then the smaller id. The waits end, because a node that has declined may have the space again.
     if (has_declined && (s->executor() != node_.context.executor || !s->types().registry.with_rights().empty())) {
         co_await tell_members(space);
-        auto const comes_first = [&, began = node_.context.now()](node_id const& n) {
-            return node_.context.now() < began + (earlier.contains(n) ? 3s : n < self() ? 1s : 0s);
+        std::function const is_first = [&] {
+            return std::ranges::none_of(others_dropping(),
+                                        [&](auto const& n) { return earlier.contains(n) || n < self(); });
         };
-        while (std::ranges::any_of(others_dropping(), comes_first)) co_await node_.context.tasks.sleep(5ms);
+        std::function const has_no_earlier = [&] {
+            return std::ranges::none_of(others_dropping(), [&](auto const& n) { return earlier.contains(n); });
+        };
+        co_await node_.members.news.wait(is_first, 1s);
+        co_await node_.members.news.wait(has_no_earlier, 2s);
     }
     auto const end = [&](auto done) { node_.spaces.end(std::exchange(s, nullptr), how, done); };
     auto const failed = co_await node_.context.tasks.call<owned_error>(end);
@@ -93,8 +98,8 @@ awaitable<void> space_keeper::require_no_other_program(std::string space) {
     auto const nothing = [](holder_entry&) {};
     co_await change_terms(space, nothing);
     co_await tell_members(space);
-    for (auto const until = node_.context.now() + 1s; other_program(space) && node_.context.now() < until;)
-        co_await node_.context.tasks.sleep(20ms);
+    std::function const is_only_program = [&] { return !other_program(space); };
+    co_await node_.members.news.wait(is_only_program, 1s);
     if (auto const other = other_program(space))
         throw boost::system::system_error(reworded(
             node_errc::bad_call,
@@ -106,7 +111,8 @@ awaitable<void> space_keeper::drop_everywhere(std::string space, std::function<b
                                               std::chrono::nanoseconds patience) {
     auto& tasks = node_.context.tasks;
     auto const until = node_.context.now() + std::min<std::chrono::nanoseconds>(patience, 24h);
-    while (!node_.knows_holders() && node_.context.now() < until) co_await tasks.sleep(5ms);
+    std::function const knows_holders = [this] { return node_.knows_holders(); };
+    co_await node_.members.news.wait(knows_holders, until - node_.context.now());
     if (!node_.knows_holders())
         throw boost::system::system_error(
             reworded(node_errc::timed_out,
@@ -132,9 +138,8 @@ awaitable<void> space_keeper::drop_everywhere(std::string space, std::function<b
     auto const is_left = [&](auto const& one) {
         return links().roster.linked().contains(one.first) && directory().is_dropped(one.first, space);
     };
-    for (auto const last = std::min(until, node_.context.now() + 2s);
-         std::ranges::any_of(directory().copies(space), is_left) && node_.context.now() < last;)
-        co_await tasks.sleep(2ms);
+    std::function const are_deleted = [&] { return std::ranges::none_of(directory().copies(space), is_left); };
+    co_await node_.members.news.wait(are_deleted, std::min<std::chrono::nanoseconds>(until - node_.context.now(), 2s));
 }
 
 // ---- the terms
@@ -160,8 +165,8 @@ awaitable<void> space_keeper::note_loss(std::string space, space_loss loss) {
 /// Gives the running members two seconds to save what this node has written about the space, and reads their news.
 awaitable<void> space_keeper::tell_members(std::string space) {
     auto& tasks = node_.context.tasks;
-    auto const until = node_.context.now() + 2s;
-    while (directory().is_pending(space) && node_.context.now() < until) co_await tasks.sleep(1ms);
+    std::function const is_written = [&] { return !directory().is_pending(space); };
+    co_await node_.members.news.wait(is_written, 2s);
     auto const roster = node_.spaces.at("dunlin");
     roster->turns().try_seal();
     auto running = links().roster.members();
@@ -170,7 +175,8 @@ awaitable<void> space_keeper::tell_members(std::string space) {
     auto const last = roster->last_own_entry();
     auto const wait = [&](auto done) { roster->waits().for_copies(last, copies, 2s, done); };
     if (copies && last != dot()) co_await tasks.call<boost::system::error_code>(wait);
-    while (!directory().is_current() && node_.context.now() < until + 2s) co_await tasks.sleep(1ms);
+    std::function const is_read = [this] { return directory().is_current(); };
+    co_await node_.members.news.wait(is_read, 2s);
 }
 
 /// One member tidies up for all. A member that is away may have taken a copy of an earlier incarnation.
