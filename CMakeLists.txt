@@ -128,7 +128,7 @@ function(dunlin_layer name folder)
   dunlin_ahead(dunlin_${name})
 endfunction()
 
-# sodium, SQLite and zstd are private: no public header names them.
+# sodium, SQLite, zstd and Abseil are private: no public header names them.
 set(apart gateway)
 set(simulator dunlin_lib)
 if((DUNLIN_TESTS AND NOT DUNLIN_INSTALL) OR dunlin_for_python) # neither the demo nor the Python package needs the simulator
@@ -137,7 +137,7 @@ if((DUNLIN_TESTS AND NOT DUNLIN_INSTALL) OR dunlin_for_python) # neither the dem
 endif()
 dunlin_layer(crdt crdt PUBLIC Boost::headers Boost::json)
 dunlin_layer(net net PUBLIC dunlin_crdt Threads::Threads PRIVATE sodium::sodium)
-dunlin_layer(lib lib PUBLIC dunlin_net PRIVATE ${sqlite} zstd::zstd ${CMAKE_DL_LIBS})
+dunlin_layer(lib lib PUBLIC dunlin_net PRIVATE ${sqlite} zstd::zstd absl::time ${CMAKE_DL_LIBS})
 set(linked dunlin_lib) # the library that dunlin_program links
 if(NOT simulator STREQUAL dunlin_lib)
   dunlin_layer(simulator lib/sim PUBLIC dunlin_lib PRIVATE ${sqlite})

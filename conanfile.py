@@ -45,6 +45,7 @@ class Dunlin(ConanFile):
         self.requires("libsodium/[>=1.0.18 <2]")
         self.requires("sqlite3/[>=3.37 <4]")
         self.requires("zstd/[>=1.4 <2]")
+        self.requires("abseil/[>=20220623]")
         if self.options.gateway:
             self.requires("openssl/[>=3 <4]")
         if self.options.tool:

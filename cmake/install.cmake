@@ -39,7 +39,7 @@ install(FILES ${PROJECT_BINARY_DIR}/dunlin-config.cmake ${PROJECT_BINARY_DIR}/du
 # Users of the static library must also link its dependencies. The shared library loads them by itself.
 set(dunlin_requires)
 if(dunlin_static)
-  set(dunlin_requires "libsodium libzstd sqlite3")
+  set(dunlin_requires "libsodium libzstd sqlite3 absl_time")
 endif()
 if(dunlin_static AND DUNLIN_GATEWAY AND APPLE) # its linker has no --as-needed
   string(APPEND dunlin_requires " libssl libcrypto")
@@ -64,7 +64,7 @@ if(PROJECT_IS_TOP_LEVEL)
   # these -dev packages also installs the runtime library that the program and the shared libraries need.
   set(boost ${Boost_VERSION_MAJOR}.${Boost_VERSION_MINOR})
   set(CPACK_DEBIAN_PACKAGE_DEPENDS
-    "libboost${boost}-dev, libboost-json${boost}-dev, libsodium-dev, libsqlite3-dev (>= 3.37), libzstd-dev")
+    "libboost${boost}-dev, libboost-json${boost}-dev, libsodium-dev, libsqlite3-dev (>= 3.37), libzstd-dev, libabsl-dev")
   if(DUNLIN_GATEWAY)
     string(APPEND CPACK_DEBIAN_PACKAGE_DEPENDS ", libssl-dev")
   endif()

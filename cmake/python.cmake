@@ -14,6 +14,6 @@ target_compile_options(_native PRIVATE $<IF:$<CONFIG:Debug>,-O0,-O2>)
 target_link_libraries(_native PRIVATE $<FILTER:$<TARGET_OBJECTS:dunlin_ahead>,EXCLUDE,pch> $<TARGET_FILE:dunlin_gateway>
   $<TARGET_FILE:dunlin_lib> $<TARGET_FILE:OpenSSL::SSL> $<TARGET_FILE:OpenSSL::Crypto>
   $<TARGET_FILE:dunlin_net> $<TARGET_FILE:dunlin_crdt> $<TARGET_FILE:Boost::json>
-  ${sodium_LIBRARY} ${zstd_LIBRARY} ${SQLite3_LIBRARIES})
+  ${sodium_LIBRARY} $<TARGET_FILE:absl::time> $<TARGET_FILE:absl::time_zone> ${zstd_LIBRARY} ${SQLite3_LIBRARIES})
 ")
 endif()

@@ -2,7 +2,7 @@
 #   docker build -f Dockerfile -t dunlin ..
 FROM debian:12-slim AS build
 RUN apt-get update && apt-get install -y --no-install-recommends g++ make cmake \
-    libboost1.81-dev libboost-json1.81-dev libsodium-dev libsqlite3-dev libzstd-dev libssl-dev libcli11-dev \
+    libboost1.81-dev libboost-json1.81-dev libsodium-dev libsqlite3-dev libzstd-dev libabsl-dev libssl-dev libcli11-dev \
     libcurl4-openssl-dev
 WORKDIR /source
 COPY CMakeLists.txt ./
@@ -21,7 +21,7 @@ RUN cmake -B build -DCMAKE_BUILD_TYPE=$BUILD_TYPE -DDUNLIN_TESTS=OFF -DDUNLIN_IN
 FROM debian:12-slim
 # curl is for the health check. Its library and the certificates are for an archive in S3.
 RUN apt-get update && apt-get install -y --no-install-recommends curl ca-certificates \
-    libboost-json1.81.0 libsodium23 libsqlite3-0 libzstd1 libssl3 && \
+    libboost-json1.81.0 libsodium23 libsqlite3-0 libzstd1 libabsl20220623 tzdata libssl3 && \
     rm -rf /var/lib/apt/lists/*
 COPY --from=build /source/build/dunlin /usr/local/bin/dunlin
 # A new volume gets the owner of this folder.

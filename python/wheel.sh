@@ -24,7 +24,7 @@ packages_of_curl() {
 gather_licenses() { # TOOLS FOLDER
     local name nanobind
     mkdir -p "$2"
-    for name in cli11 sodium sqlite3 ssl zstd; do
+    for name in absl cli11 sodium sqlite3 ssl zstd; do
         cp "/usr/share/doc/lib$name-dev/copyright" "$2/$name.txt" ||
             die "./run wheel takes the licences of the libraries from Debian's packages. On other systems, use: pip install ."
     done

@@ -54,7 +54,7 @@ jobs:
       - uses: actions/setup-python@v6
         with:
           python-version: "3.13"
-      - run: brew install boost libsodium sqlite zstd openssl@3 cli11
+      - run: brew install boost libsodium sqlite zstd abseil openssl@3 cli11
       - run: pip wheel --wheel-dir build/dist .
       - run: pip install build/dist/*.whl -r tests/python/requirements.txt
       - run: dunlin --version

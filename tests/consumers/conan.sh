@@ -88,7 +88,7 @@ create() {
 
     say 'the libraries as packages of Conan'
     local library
-    for library in $(grep -E '^(boost|libsodium|sqlite3|zstd)/' dunlin/system.profile); do
+    for library in $(grep -E '^(abseil|boost|libsodium|sqlite3|zstd)/' dunlin/system.profile); do
         conan create dunlin/tests/consumers/stand_in.py --name "${library%/*}" --version "${library#*/}" --no-remote &>said || die "$(cat said)"
     done
     echo 'include(default)' >dunlin/system.profile

@@ -27,6 +27,20 @@ SCRIPT
     chmod +x "$root"/bin/*
 }
 
+# One function of Debian's Abseil takes a string of libstdc++, and zig has libc++.
+stand_in_for_abseil() { # HOST
+    ln -s /usr/include/absl "$root/usr/include"
+    "$root/bin/c++" -std=c++20 -g0 -fno-sanitize=undefined -fPIC -isystem "$root/usr/include" -x c++ -c - -o "$root/usr/lib/zone.o" <<'SOURCE'
+#include <absl/time/time.h>
+bool absl::time_internal::cctz::load_time_zone(std::string const&, time_zone*) { return false; }
+SOURCE
+    mkdir -p "$root/usr/lib/cmake/absl"
+    cat >"$root/usr/lib/cmake/absl/abslConfig.cmake" <<CMAKE
+add_library(absl::time INTERFACE IMPORTED)
+target_link_libraries(absl::time INTERFACE $root/usr/lib/zone.o /usr/lib/$1/libabsl_time.so /usr/lib/$1/libabsl_time_zone.so)
+CMAKE
+}
+
 # Only the headers of the dependencies are linked into the prefix, so that no header of glibc is found.
 install_libraries() {
     local host
@@ -34,7 +48,7 @@ install_libraries() {
     if [[ $target = *macos ]]; then
         command -v micromamba >/dev/null || { echo 'skipped the build for macOS: install micromamba' && exit 77; }
         CONDA_OVERRIDE_OSX=14.0 micromamba create -y -q -p "$root/usr" --platform osx-arm64 --override-channels -c conda-forge \
-            libsodium libsqlite zstd openssl
+            libsodium libsqlite zstd libabseil openssl
         # It describes a library of macOS for which zig has only the header.
         printf '%s\n' '--- !tapi-tbd' 'tbd-version: 4' 'targets: [ arm64-macos ]' "install-name: '/usr/lib/libiconv.2.dylib'" 'exports:' \
             '  - targets: [ arm64-macos ]' '    symbols: [ _iconv, _iconv_close, _iconv_open ]' '...' >"$root/usr/lib/libiconv.tbd"
@@ -43,6 +57,7 @@ install_libraries() {
         ln -s /usr/include/{sodium*,sqlite3.h,zstd*.h,zdict.h} "$root/usr/include"
         ln -s /usr/include/{,"$host"/}openssl/* "$root/usr/include/openssl"
         ln -s /usr/lib/"$host"/lib{sodium,sqlite3,zstd,ssl,crypto}.so "$root/usr/lib"
+        stand_in_for_abseil "$host"
     fi
     ln -s /usr/include/{boost,CLI} "$root/usr/include"
     cp -rL /usr/include/python3.?? "$root/usr/include/python"

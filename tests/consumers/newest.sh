@@ -30,7 +30,7 @@ install_dunlin() {
 }
 
 install_from_conda_forge python python
-install_from_conda_forge tools gxx cmake ninja pkg-config libboost-devel libsodium libsqlite zstd openssl cli11 gtest benchmark
+install_from_conda_forge tools gxx cmake ninja pkg-config libboost-devel libsodium libsqlite zstd libabseil openssl cli11 gtest benchmark
 
 # The wheel is built with the system's compiler, as `./run wheel` does for users.
 check "the wheel works on $("$newest/python/bin/python" --version)" bash tests/consumers/packages.sh wheel "$newest/python/bin/python"

@@ -9,7 +9,7 @@
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 export PIP_DISABLE_PIP_VERSION_CHECK=1 CMAKE_BUILD_PARALLEL_LEVEL=$jobs
-libraries='lib(boost|sodium|sqlite|zstd|ssl|crypto)'
+libraries='lib(absl|boost|sodium|sqlite|zstd|ssl|crypto)'
 
 # Makes a virtual environment and a program. The program writes into python.maps which libraries it has loaded.
 new_environment() { # [PYTHON]
@@ -41,7 +41,7 @@ package_works() {
 loads_only_its_own() { # MAPS
     local name
     if grep -E "/$libraries" "$1" | grep -v '/dunlin\.libs/'; then die "$1: these libraries are the system's"; fi
-    for name in boost_json sodium sqlite3 zstd; do
+    for name in absl_time boost_json sodium sqlite3 zstd; do
         grep -q "/dunlin\.libs/lib$name-" "$1" || die "$1: lib$name is not loaded from the wheel"
     done
 }
@@ -125,10 +125,10 @@ names_packages() { # REGEX CMAKE-ARGUMENTS...
 missing() {
     repository
     new_environment
-    names_packages 'libboost[0-9.]*-dev libboost-json[0-9.]*-dev libsodium-dev libsqlite3-dev libzstd-dev libssl-dev libcli11-dev' \
-        -DCMAKE_DISABLE_FIND_PACKAGE_{Boost,sodium,SQLite3,zstd,OpenSSL,CLI11}=ON
+    names_packages 'libboost[0-9.]*-dev libboost-json[0-9.]*-dev libsodium-dev libsqlite3-dev libzstd-dev libabsl-dev libssl-dev libcli11-dev' \
+        -DCMAKE_DISABLE_FIND_PACKAGE_{Boost,sodium,SQLite3,zstd,absl,OpenSSL,CLI11}=ON
     say 'no compiler, and no headers'
-    CXX=no-such-compiler names_packages 'g\+\+ python3-dev libboost.* libzstd-dev libssl-dev libcli11-dev' \
+    CXX=no-such-compiler names_packages 'g\+\+ python3-dev libboost.* libzstd-dev libabsl-dev libssl-dev libcli11-dev' \
         -DCMAKE_DISABLE_FIND_PACKAGE_Python=ON -DCMAKE_FIND_ROOT_PATH="$work" -DCMAKE_FIND_ROOT_PATH_MODE_INCLUDE=ONLY
 }
 

@@ -7,6 +7,7 @@ from conan import ConanFile
 
 # For each package: the name for find_package, and its targets with their libraries.
 NAMES = {
+    "abseil": ("absl", {"absl::time": ["absl_time", "absl_time_zone"]}),
     "boost": ("Boost", {"Boost::headers": [], "Boost::json": ["boost_json"]}),
     "libsodium": ("libsodium", {"libsodium::libsodium": ["sodium"]}),
     "sqlite3": ("SQLite3", {"SQLite::SQLite3": ["sqlite3"]}),
