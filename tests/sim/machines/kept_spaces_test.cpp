@@ -387,7 +387,10 @@ TEST(kept_spaces, bring_the_rights_of_a_removed_member_to_a_holder) {
 TEST(kept_spaces, come_to_an_heir_that_is_killed_at_any_moment) {
     for (int k = 0; k < 8; ++k) {
         tenants c(3, seed(50 + std::uint64_t(k)));
-        for (std::size_t const i : {0, 1}) matches::edit(c, i, "t", [](matches::board& b) { b.coins.deposit(5); });
+        for (std::size_t const i : {0, 1}) {
+            open_single_copy(c, i, "t");
+            matches::edit(c, i, "t", [](matches::board& b) { b.coins.deposit(5); });
+        }
         c.advance(2s);
         auto const lost = c.node(0).id();
         c.kill(0);
@@ -395,7 +398,7 @@ TEST(kept_spaces, come_to_an_heir_that_is_killed_at_any_moment) {
         c.node(2).remove(dunlin::hex_of(lost), [](error_code) {});
         auto const has_ended = [&] { return c.node(2).body()->members.links()->departures.estate().has_value(); };
         ASSERT_TRUE(c.time().run_until(has_ended, 20s));
-        c.advance(k * k * 20us);
+        c.advance(((1 << 2 * k) - 1) * 5us);
         c.kill(2);
         c.restart(2);
         c.advance(20s);

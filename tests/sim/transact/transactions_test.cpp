@@ -341,6 +341,7 @@ TEST(transactions, end_with_the_last_replica_of_their_space) {
 TEST(transactions, of_a_deleted_space_never_reach_a_node_that_comes_later) {
     for (auto const after : {0s, 5s, 11s, 30s}) {
         voting_cluster c(3, seed(19));
+        open_single_copy(c, 0, "match");
         create_in_match(c, 0, 5);
         c.node(1).space("match").drop(dunlin::drop_options().everywhere(), [](error_code ec) { EXPECT_FALSE(ec); });
         c.advance(after + 1s);
