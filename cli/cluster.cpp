@@ -230,6 +230,14 @@ static void purge_archive(call const& c, connection& node, json::object& report)
         throw std::runtime_error("the members have purged their files, but the archive still has the data; repeat the "
                                  "command with --follow. " +
                                  problem);
+    if (node.json({"archive", "report"}).at("keeps_versions") == true) {
+        report["archived_until"] = nullptr;
+        report.at("remains").as_array().emplace_back(
+            std::string("the old versions of the archive's files, because its bucket has versioning; ") +
+            (c.has("--archive") ? "" : "run `dunlin purge --follow --archive`, and then ") +
+            "delete the noncurrent versions with the tools of the store");
+        return;
+    }
     auto const kept = std::chrono::seconds(archive.at("keep_seconds").to_number<std::int64_t>());
     auto const until = dunlin::time_text(
         dunlin::machine_clock().wall_now() + kept +

@@ -22,6 +22,9 @@ public:
                   std::function<std::vector<cluster_key>()> read_keys)
         : tasks_(tasks), chance_(source), bucket_(std::move(store)), read_keys_(std::move(read_keys)) {}
 
+    /// If false, a request fails within seconds, also at a store that is busy. For callers that try again themselves.
+    bool is_patient = true;
+
     /// Nothing if the file is missing.
     awaitable<std::optional<std::string>> read(std::string name);
     /// Returns false if the name exists. That may be the work of an earlier attempt of this call.
@@ -42,6 +45,8 @@ public:
 
     /// The clock of the store at its last answer, if it has told it.
     std::optional<milliseconds> time_of_store() const { return time_of_store_; }
+    /// True if the store has shown that it keeps the old versions of erased files.
+    bool keeps_versions() const { return keeps_versions_; }
     std::uint64_t requests() const { return requests_; }
 
     /// Reads files in their order, and asks for the next ones in advance.
@@ -69,6 +74,7 @@ private:
     std::vector<cluster_key> keys_;
     std::optional<milliseconds> time_of_store_;
     std::uint64_t requests_ = 0;
+    bool has_answered_ = false, keeps_versions_ = false;
 
     std::vector<cluster_key> const& keys();
     void send(bucket_request request, std::function<void(bucket_answer)> done);

@@ -130,13 +130,7 @@ awaitable<std::optional<mark>> generation::claim(std::optional<mark> newest) {
     auto const next = described({number, number, parts_.node.context.seams.chance.next() | 1});
     co_await save_claim(next.id, false);
     bool const is_first = co_await parts_.files.create_mark(next);
-    if (!is_first) co_return std::nullopt;
-    bool const has_overwritten = co_await parts_.files.create(mark::name_of(number), next.bytes());
-    if (has_overwritten)
-        parts_.node.context.alarm({alarm_kind::setting,
-                                   "the store of the archive ignores conditional writes, so two clusters "
-                                   "could write to it without noticing; use a store that knows If-None-Match"});
-    co_return next;
+    co_return is_first ? std::optional(next) : std::nullopt;
 }
 
 /// A damaged base counts as none, so that a new one is made.

@@ -40,6 +40,7 @@ node_archive::node_archive(node_parts node)
       files_(tasks_, node.context.seams.chance, bucket_of(node.context), key_reader_of(node.context)),
       peers_(std::make_shared<archive_peers>(node, tasks_, hash_of_address(node.context.settings.archive()))),
       parts_{node, tasks_, files_, *peers_}, wake_(node.context, tasks_) {
+    files_.is_patient = false;
     connect_parts();
     if (parts_.uploads()) node.file.store()->keep_log(UINT64_MAX);
 }

@@ -62,6 +62,9 @@ awaitable<void> node_archive::restore_as_founder() {
 }
 
 awaitable<void> node_archive::restore_or_begin(bool is_alone) {
+    auto const end = [](archive_files* files) { files->is_patient = false; };
+    std::unique_ptr<archive_files, decltype(end)> const until_the_end(&files_, end);
+    files_.is_patient = true;
     bool const writes = parts_.uploads();
     if (auto const* const links = node_.members.links(); links && links->roster.founding().awaits_upgrade()) {
         auto const bases = co_await files_.manifests();

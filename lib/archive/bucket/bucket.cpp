@@ -14,7 +14,10 @@ namespace {
 /// Runs blocking requests. Each thread has its own connection.
 class threaded_bucket final : public bucket {
 public:
-    using connection = std::function<bucket_answer(bucket_request const&)>;
+    struct connection {
+        std::function<bucket_answer(bucket_request const&)> perform;
+        std::function<void()> after_answer = [] {};
+    };
     using connector = std::function<connection(std::atomic<bool> const& is_ending)>;
 
     explicit threaded_bucket(connector connect) : connect_(std::move(connect)) {}
@@ -57,7 +60,7 @@ private:
     void keep_in_child() { [[maybe_unused]] auto const* const kept = shared_.release(); }
 
     void work() {
-        auto const perform = connect_(shared_->is_ending);
+        auto const link = connect_(shared_->is_ending);
         for (std::unique_lock lock(shared_->mutex);;) {
             ++shared_->idle;
             shared_->changed.wait(lock, [this] { return shared_->is_ending || !shared_->jobs.empty(); });
@@ -68,9 +71,11 @@ private:
             lock.unlock();
             bucket_answer answer;
             try {
-                answer = perform(job.first);
+                answer = link.perform(job.first);
             } catch (std::exception const& e) { answer = bucket_answer::failure(e.what()); }
             if (!shared_->is_ending) job.second(std::move(answer));
+            job = {};
+            link.after_answer();
             lock.lock();
         }
     }
@@ -100,13 +105,13 @@ bucket_address bucket_address::read(std::string const& url) {
 std::unique_ptr<bucket> open_bucket(bucket_address const& address, clock const& time) {
     if (!address.is_s3)
         return std::make_unique<threaded_bucket>([folder = address.path](auto const&) {
-            return [folder](bucket_request const& r) { return perform_in_folder(folder, r); };
+            return threaded_bucket::connection{std::bind_front(perform_in_folder, folder)};
         });
     auto const service = std::make_shared<s3_service>(address, variables_of_process(), time);
     return std::make_unique<threaded_bucket>([service](std::atomic<bool> const& is_ending) {
-        return [service, link = std::make_shared<http_client>(is_ending)](bucket_request const& r) {
-            return service->perform(*link, r);
-        };
+        auto const link = std::make_shared<http_client>(is_ending);
+        return threaded_bucket::connection{[=](bucket_request const& r) { return service->perform(*link, r); },
+                                           [=] { service->renew_credentials(*link); }};
     });
 }
 

@@ -27,6 +27,9 @@ struct bucket_answer {
     bool has_more = false;
     std::string problem{};            // it has no credentials
     std::chrono::milliseconds time{}; // the clock of the store; 0 if it has not told it
+    /// Of a failure: the store asks for patience, or it has refused for a reason that waiting does not mend.
+    enum class hope : std::uint8_t { unknown, busy, refused } outlook = hope::unknown;
+    bool keeps_versions = false; // an erased file may stay in the store
 
     static bucket_answer failure(std::string why) { return {.is = outcome::failed, .problem = std::move(why)}; }
 };

@@ -9,6 +9,8 @@ extern "C" char** environ; // not every system declares it in <unistd.h>
 namespace dunlin::archiving {
 
 namespace {
+constexpr std::chrono::seconds renewal_pause{10};
+
 std::string without_white_ends(std::string text) {
     constexpr char const* white = " \t\r\n";
     return text.erase(text.find_last_not_of(white) + 1).erase(0, text.find_first_not_of(white));
@@ -79,7 +81,7 @@ std::string error_code_in(std::string_view xml) {
 aws_variables variables_of_process() {
     std::map<std::string, std::string> all;
     for (auto* const* one = ::environ; one && *one; ++one)
-        if (std::string const line = *one; line.starts_with("AWS_") || line.starts_with("SSL_CERT_FILE="))
+        if (std::string const line = *one; line.starts_with("AWS_") || line.starts_with("SSL_CERT_"))
             all[line.substr(0, line.find('='))] = without_white_ends(line.substr(line.find('=') + 1));
     return aws_variables(std::move(all));
 }
@@ -106,34 +108,54 @@ std::string aws_variables::host_of(std::string const& service) const {
 }
 
 std::string aws_variables::container_url() const {
-    auto const full = (*this)["AWS_CONTAINER_CREDENTIALS_FULL_URI"];
     auto const relative = (*this)["AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"];
-    return !full.empty() || !relative.starts_with('/') ? full : "http://169.254.170.2" + relative;
+    return relative.starts_with('/') ? "http://169.254.170.2" + relative
+                                     : (*this)["AWS_CONTAINER_CREDENTIALS_FULL_URI"];
 }
 
 http_request aws_variables::request_to(std::string url) const {
-    return {.url = std::move(url), .certificates = first_of({"AWS_CA_BUNDLE", "SSL_CERT_FILE"})};
+    return {.url = std::move(url),
+            .certificates = first_of({"AWS_CA_BUNDLE", "SSL_CERT_FILE"}),
+            .certificate_folder = (*this)["SSL_CERT_DIR"]};
 }
 
 // ---- credentials
 
-/// While the old ones are valid, a failure to renew them is no error.
-aws_credentials credential_source::get(http_client& link) {
-    using namespace std::chrono_literals;
+std::optional<aws_credentials> credential_source::valid() {
     std::lock_guard const lock(mutex_);
-    auto const now = clock_.wall_now();
-    if (now < renew_at_) return known_;
+    return !known_.key_id.empty() && clock_.wall_now() < known_.expires ? std::optional(known_) : std::nullopt;
+}
+
+aws_credentials credential_source::get(http_client& link) {
+    if (auto const found = valid()) return *found;
+    std::lock_guard const alone(fetching_);
+    auto const meanwhile = valid();
+    return meanwhile ? *meanwhile : replace(link);
+}
+
+aws_credentials credential_source::replace(http_client& link) {
+    auto fresh = fetch(link);
+    auto const all = fresh.key_id + fresh.secret + fresh.token;
+    if (fresh.key_id.empty() || fresh.secret.empty() || std::ranges::any_of(all, [](char c) { return c < ' '; }))
+        throw std::runtime_error("the credentials for S3 are not complete, or have characters that none can have");
+    auto const soonest = clock_.wall_now() + renewal_pause;
+    fresh.expires = std::max<std::chrono::milliseconds>(fresh.expires, soonest);
+    std::lock_guard const lock(mutex_);
+    renew_at_ = std::max<std::chrono::milliseconds>(fresh.expires - std::chrono::minutes(5), soonest);
+    return known_ = std::move(fresh);
+}
+
+/// A failure is no error here. get() reports it when the old ones have expired.
+void credential_source::renew(http_client& link) noexcept {
+    std::unique_lock const alone(fetching_, std::try_to_lock);
+    if (!alone || !valid()) return;
+    if (std::lock_guard const lock(mutex_); clock_.wall_now() < renew_at_) return;
     try {
-        auto fresh = fetch(link);
-        auto const all = fresh.key_id + fresh.secret + fresh.token;
-        if (fresh.key_id.empty() || fresh.secret.empty() || std::ranges::any_of(all, [](char c) { return c < ' '; }))
-            throw std::runtime_error("the credentials for S3 are not complete, or have characters that none can have");
-        known_ = std::move(fresh);
-    } catch (std::runtime_error const&) {
-        if (known_.key_id.empty() || now >= known_.expires) throw;
+        replace(link);
+    } catch (std::exception const&) {
+        std::lock_guard const lock(mutex_);
+        renew_at_ = clock_.wall_now() + renewal_pause;
     }
-    renew_at_ = std::max<std::chrono::milliseconds>(known_.expires - 5min, now + 10s);
-    return known_;
 }
 
 void credential_source::forget() {
@@ -148,6 +170,10 @@ aws_credentials credential_source::fetch(http_client& link) const {
     if (!v["AWS_WEB_IDENTITY_TOKEN_FILE"].empty()) return of_web_identity(link);
     if (!v.container_url().empty()) return of_container(link);
     if (!v["AWS_EC2_METADATA_SERVICE_ENDPOINT"].empty()) return of_instance(link);
+    if (auto const profile = v.first_of({"AWS_PROFILE", "AWS_DEFAULT_PROFILE"}); !profile.empty())
+        throw std::runtime_error("dunlin does not read the profile '" + printable(profile) +
+                                 "' of AWS_PROFILE; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, which `aws "
+                                 "configure export-credentials --format env` prints");
     throw std::runtime_error("there are no credentials for S3; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or "
                              "give the container a role. The role of an EC2 instance needs "
                              "AWS_EC2_METADATA_SERVICE_ENDPOINT");

@@ -8,6 +8,7 @@
 #include "http_client.hpp"
 #include <map>
 #include <mutex>
+#include <optional>
 
 namespace dunlin::archiving {
 
@@ -40,17 +41,22 @@ class credential_source {
 public:
     credential_source(aws_variables const& variables, clock const& time) : variables_(variables), clock_(time) {}
 
+    /// It waits for the service of a role only if there are no valid ones.
     aws_credentials get(http_client& link);
+    /// Fetches new ones, if they are due and no other thread does so. Call it when no request waits for this thread.
+    void renew(http_client& link) noexcept;
     /// Call it when the store has refused them.
     void forget();
 
 private:
     aws_variables const& variables_;
     clock const& clock_;
-    std::mutex mutex_;
+    std::mutex fetching_, mutex_; // the second guards the members below, and is never held during a request
     aws_credentials known_;
     std::chrono::milliseconds renew_at_{};
 
+    std::optional<aws_credentials> valid();
+    aws_credentials replace(http_client& link);
     aws_credentials fetch(http_client& link) const;
     aws_credentials of_web_identity(http_client& link) const;
     aws_credentials of_container(http_client& link) const;

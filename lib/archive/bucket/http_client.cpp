@@ -23,6 +23,11 @@ std::string url_escaped(std::string_view text) {
     return out;
 }
 
+std::string host_in(std::string const& url) {
+    auto const before_path = url.substr(0, url.find('/', url.find("//") + 2));
+    return before_path.substr(before_path.find_last_of("@/") + 1);
+}
+
 #if defined(LIBCURL_VERSION_NUM) && LIBCURL_VERSION_NUM >= 0x075600
 
 namespace {
@@ -61,7 +66,7 @@ struct curl_functions {
 #undef DUNLIN_CURL
 
     curl_functions() {
-        if (version_info(CURLVERSION_NOW)->version_num < 0x075600) // older ones sign a wrong hash of the body
+        if (version_info(CURLVERSION_NOW)->version_num < 0x075600)
             throw std::runtime_error("S3 needs libcurl 7.86 or newer");
         if (global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK) throw std::runtime_error("libcurl cannot start");
     }
@@ -113,14 +118,10 @@ http_response http_client::send(http_request const& request) {
         set(CURLOPT_POSTFIELDSIZE_LARGE, curl_off_t(request.body.size()));
         set(CURLOPT_POSTFIELDS, request.body.empty() ? "" : request.body.data());
     }
-    if (!request.region.empty()) {
-        set(CURLOPT_AWS_SIGV4, ("aws:amz:" + request.region + ":s3").c_str());
-        set(CURLOPT_USERNAME, request.key_id.c_str());
-        set(CURLOPT_PASSWORD, request.secret.c_str());
-    }
     if (!request.may_use_proxy) set(CURLOPT_PROXY, "");
     if (auto const* const file = request.certificates.empty() ? certificates_of_system() : request.certificates.c_str())
         set(CURLOPT_CAINFO, file);
+    if (!request.certificate_folder.empty()) set(CURLOPT_CAPATH, request.certificate_folder.c_str());
     set(CURLOPT_NOSIGNAL, 1L);
     set(CURLOPT_CONNECTTIMEOUT, 5L);
     set(CURLOPT_LOW_SPEED_LIMIT, 100L);
@@ -130,13 +131,13 @@ http_response http_client::send(http_request const& request) {
     set(CURLOPT_XFERINFODATA, &is_ending_);
     set(CURLOPT_WRITEFUNCTION, append_to_body);
     set(CURLOPT_WRITEDATA, &response.body);
-    if (auto const failed = c.easy_perform(handle_)) {
-        auto const host = request.url.substr(0, request.url.find('/', request.url.find("//") + 2));
-        throw std::runtime_error(host.substr(host.find_last_of("@/") + 1) + ": " + c.easy_strerror(failed));
-    }
+    if (auto const failed = c.easy_perform(handle_))
+        throw std::runtime_error(host_in(request.url) + ": " + c.easy_strerror(failed));
     (c.easy_getinfo)(handle_, CURLINFO_RESPONSE_CODE, &response.status);
     if (curl_header* date = nullptr; c.easy_header(handle_, "Date", 0, CURLH_HEADER, -1, &date) == CURLHE_OK)
         response.date = std::chrono::seconds(std::max<std::time_t>(c.getdate(date->value, nullptr), 0));
+    curl_header* version = nullptr;
+    response.has_version = c.easy_header(handle_, "x-amz-version-id", 0, CURLH_HEADER, -1, &version) == CURLHE_OK;
     return response;
 }
 

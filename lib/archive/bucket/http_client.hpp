@@ -16,16 +16,15 @@ struct http_request {
     std::string url{};
     std::vector<std::string> headers{};
     bytes_view body{};
-    std::string certificates{}; // a file; empty: those of the system
+    std::string certificates{}, certificate_folder{}; // empty: those of the system
     bool may_use_proxy = true;
-    /// If set, the request is signed for S3, with signature version 4.
-    std::string region{}, key_id{}, secret{};
 };
 
 struct http_response {
     long status = 0;
     std::string body;
     std::chrono::milliseconds date{};
+    bool has_version = false; // the header x-amz-version-id
 };
 
 class http_client {
@@ -42,6 +41,8 @@ private:
     void* handle_ = nullptr;
 };
 
+/// With its port, and without a user or a password.
+std::string host_in(std::string const& url);
 /// Escapes all but the letters, the digits and - . _ ~
 std::string url_escaped(std::string_view text);
 

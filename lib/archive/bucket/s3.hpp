@@ -5,6 +5,8 @@
 //   list     ListObjectsV2 with `start-after`
 //   erase    DeleteObjects, or DeleteObject for a store that refuses its checksum
 //
+// Some stores ignore the condition, and two clusters could then both own the archive. So before its first file, each
+// process tries to overwrite the empty file `probe`. If that succeeds, it creates nothing.
 // Threads  Any thread may call it, with a client of its own.
 #pragma once
 #include "bucket.hpp"
@@ -18,14 +20,21 @@ public:
 
     /// Throws std::runtime_error if there is no answer.
     bucket_answer perform(http_client& link, bucket_request const& request);
+    void renew_credentials(http_client& link) { credentials_.renew(link); }
 
 private:
     aws_variables const variables_;
-    std::string const url_, prefix_;
+    std::string const bucket_, url_, prefix_;
+    clock const& clock_;
     credential_source credentials_;
+    std::atomic<bool> knows_conditions_ = false, has_seen_version_ = false, never_keeps_versions_ = false;
 
     http_response exchange(http_client& link, char const* method, std::string const& path, bytes_view body = {},
                            std::vector<std::string> headers = {});
+    bucket_answer refusal(http_response const& response) const;
+    bucket_answer read(http_client& link, std::string const& name);
+    bucket_answer create(http_client& link, std::string const& name, bytes_view bytes);
+    bucket_answer put(http_client& link, std::string const& name, bytes_view bytes);
     bucket_answer list(http_client& link, bucket_request const& request);
     bucket_answer erase(http_client& link, std::vector<std::string> const& names);
 };
