@@ -8,6 +8,7 @@
 #include "decide/node_decisions.hpp"
 #include "jobs/job_worker.hpp"
 #include "jobs/periodic_work.hpp"
+#include "jobs/reminder.hpp"
 #include "node/node_body.hpp"
 #include "service/place.hpp"
 #include "space/own_objects.hpp"
@@ -190,28 +191,29 @@ std::string job_queue::push(std::string const& payload, unique_job_id const& id,
     return id.text;
 }
 
-call_start<receipt> job_queue::reminding(std::string id, time_point due, std::string payload,
+call_start<receipt> job_queue::reminding(std::string id, due_time due, std::string payload,
                                          std::chrono::milliseconds period) const {
     transaction_mark::refuse("remind()");
     auto const refused = check_job(payload, period);
-    auto const due_ms = std::chrono::ceil<std::chrono::milliseconds>(
-                            std::min(due, time_point::max() - std::chrono::seconds(1)).time_since_epoch())
-                            .count();
-    auto* const random = main_.body()->context().setup.chance;
-    return changing_job(main_, name_, id, refused, [=, payload = std::move(payload)](auto const& job, auto const&) {
-        job->order = job_order{random->next() | 2, payload, due_ms, period.count(), true};
-        if (!job->marks.empty()) job->marks.clear();
+    auto const set = [main = main_, due = std::move(due), payload = std::move(payload), period](auto const& job,
+                                                                                                auto const&) {
+        auto& context = main.body()->context();
+        set_reminder(*job, due, payload, period.count(), context.now_ms(), context.setup.chance->next());
         return true;
-    });
+    };
+    return changing_job(main_, name_, id, refused, set);
 }
 
 call_start<receipt> job_queue::cancelling(std::string id) const {
     transaction_mark::refuse("cancel()");
-    return changing_job(main_, name_, id, {}, [main = main_](auto const& job, auto const& of_id) {
+    auto const node = node_.lock();
+    auto const stamp = node ? node->decisions.next_job_stamp() : 0;
+    return changing_job(main_, name_, id, {}, [main = main_, stamp](auto const& job, auto const& of_id) {
         bool const exists = job->order->serial != 0;
+        auto& context = main.body()->context();
         // On a full disk, the note could take the room that the erase frees.
-        if (exists && of_id && !main.body()->stopped() && !main.body()->log().is_full())
-            note_push(of_id, *job, main.body()->context().now_ms(), true);
+        if (of_id && job->is_unique() && !main.body()->stopped() && !main.body()->log().is_full())
+            free_id(of_id, *job, context.now_ms(), stamp);
         job.erase();
         return exists;
     });

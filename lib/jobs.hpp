@@ -8,6 +8,7 @@
 // Threads  Use a queue on the executor of the node.
 #pragma once
 #include "space.hpp"
+#include "time_zone.hpp"
 
 namespace dunlin {
 
@@ -78,6 +79,38 @@ struct unique_job_id {
     std::chrono::milliseconds unique_for;
 };
 
+/// When a reminder is due: at an instant, or at a local time in a zone.
+class due_time {
+public:
+    ///@{
+    /// It is rounded up to a millisecond.
+    template <class Duration> due_time(std::chrono::sys_time<Duration> time) // NOLINT(*-explicit-*)
+        : instant_(rounded(time.time_since_epoch())) {}
+    template <class Duration> due_time(time_zone zone, std::chrono::local_time<Duration> time)
+        : local_(rounded(time.time_since_epoch())), instant_(zone.at(local_)), zone_(std::move(zone)) {}
+    ///@}
+
+    ///@{
+    /// Only a time with a zone has a local time.
+    std::chrono::sys_time<std::chrono::milliseconds> instant() const { return instant_; }
+    std::chrono::local_time<std::chrono::milliseconds> local() const { return local_; }
+    std::optional<time_zone> const& zone() const { return zone_; }
+    ///@}
+
+private:
+    std::chrono::local_time<std::chrono::milliseconds> local_{};
+    std::chrono::sys_time<std::chrono::milliseconds> instant_;
+    std::optional<time_zone> zone_;
+
+    /// queued_job::due must be able to show it.
+    template <class Duration> static std::chrono::milliseconds rounded(Duration since) {
+        constexpr std::chrono::duration<double> most = std::chrono::nanoseconds::max() - std::chrono::hours(48);
+        if (std::chrono::abs(std::chrono::duration<double>(since)) < most)
+            return std::chrono::ceil<std::chrono::milliseconds>(since);
+        return std::chrono::ceil<std::chrono::milliseconds>(since < since.zero() ? -most : most);
+    }
+};
+
 class transaction_view;
 
 class job_queue {
@@ -103,16 +136,18 @@ public:
     /// transaction. The payload has at most 512 KiB. Throws bad_call before the node has started.
     std::string push(std::string const& payload, duration delay = std::chrono::milliseconds(0)) const;
     /// The same with an id, which it returns. Of its repeats at any nodes, only one runs, even if that is done already.
+    /// A repeat with another payload becomes a dead letter. A cancel or a dead letter frees the id.
     std::string push(std::string const& payload, unique_job_id const& id,
                      duration delay = std::chrono::milliseconds(0)) const;
     ///@{
     /// Sets a reminder: a job with an id of your choice. It replaces the one with that id. With a `period`, it is due
-    /// again and again until it is cancelled, and missed periods become one run. Returns the receipt of the change.
-    template <class Token = default_token> auto remind(std::string id, time_point due, std::string payload,
+    /// again and again until it is cancelled, and missed periods become one run. A period of whole days keeps the local
+    /// time of a zone. Setting the same schedule again neither skips nor repeats a run. Returns the change's receipt.
+    template <class Token = default_token> auto remind(std::string id, due_time due, std::string payload,
                                                        duration period = std::chrono::milliseconds(0),
                                                        Token&& token = Token()) const {
         return wait_for<void(boost::system::error_code, receipt)>(
-            std::forward<Token>(token), reminding(std::move(id), due, std::move(payload), period));
+            std::forward<Token>(token), reminding(std::move(id), std::move(due), std::move(payload), period));
     }
     ///@}
     /// Removes the job. A run that has begun goes on. The receipt converts to false if this node has no such job.
@@ -142,7 +177,7 @@ private:
     std::shared_ptr<transaction_view> transaction_;
 
     std::uint64_t stamp_for_push(std::string const& payload, std::chrono::milliseconds delay) const;
-    call_start<receipt> reminding(std::string id, time_point due, std::string payload,
+    call_start<receipt> reminding(std::string id, due_time due, std::string payload,
                                   std::chrono::milliseconds period) const;
     call_start<receipt> cancelling(std::string id) const;
     call_start<receipt> retrying(std::string id) const;

@@ -39,7 +39,7 @@ void threaded_queue::offer(std::function<void(queued_job)> run, job_options cons
     });
 }
 
-void threaded_queue::remind(std::string id, job_queue::time_point due, std::string payload, duration period) const {
+void threaded_queue::remind(std::string id, due_time due, std::string payload, duration period) const {
     auto const at = db_.get();
     at->refuse_in_transaction("remind()");
     at->result([&] { return queue_.remind(std::move(id), due, std::move(payload), period, use_awaitable); }, {},

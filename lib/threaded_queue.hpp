@@ -36,7 +36,7 @@ public:
     }
 
     /// Sets a reminder.
-    void remind(std::string id, job_queue::time_point due, std::string payload,
+    void remind(std::string id, due_time due, std::string payload,
                 duration period = std::chrono::milliseconds(0)) const;
     ///@{
     /// These return false if there is no such job.

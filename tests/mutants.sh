@@ -375,6 +375,9 @@ decide    lease_counts_from_the_reply            sim_tests   owners.*
 decide    lease_outlasts_a_sleep                 sim_tests   owners.*
 decide    job_runs_before_it_is_saved            sim_tests   jobs.*
 decide    job_goes_on_without_ownership          sim_tests   jobs.*
+decide    reminder_begins_anew_at_each_start     sim_tests   reminders.that_are_declared*
+decide    reminder_forgets_a_replaced_run        sim_tests   reminders.that_are_replaced*
+decide    job_id_stays_taken                     sim_tests   jobs.have_a_free_id*
 rollouts  newcomer_has_no_probation              sim_tests   probation.*
 rollouts  probation_outlasts_the_rollout         sim_tests   probation.*
 rollouts  probation_forgets_a_reload             sim_tests   probation.*

@@ -103,6 +103,9 @@ void push_again(job_entry& job, ended_job const& was) {
         job.given = was.given;
     } else if (job.order->serial == was.order.serial) {
         job.progress = job_progress{was.order.serial, was.order.due_ms, was.order.due_ms, 0, false, {}};
+    } else if (job.is_reminder() && !job.begun->serial) { // its function may have set the next time
+        job.begun = was.order;
+        job.progress = job_progress{was.order.serial, was.order.due_ms, was.order.due_ms, 0, false, {}};
     }
 }
 

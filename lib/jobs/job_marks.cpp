@@ -39,7 +39,7 @@ job_crashes crashes_of(job_entry const& job, space_body& main) {
         writer_id const run{deciding::read_node(in), std::uint32_t(in.u()), std::uint32_t(in.u())};
         auto const serial = in.u();
         auto const caution = job_caution(std::min(in.u(), std::uint64_t(job_caution::alone)));
-        if (!in.ok() || serial != job.order->serial) continue;
+        if (!in.ok() || serial != job.present_order().serial) continue;
         all = {all.count + 1, std::max(all.strictest, caution)};
         if (is_marking_run_over(run, main)) over = {over.count + 1, std::max(over.strictest, caution)};
     }

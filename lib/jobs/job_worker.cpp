@@ -276,6 +276,7 @@ void job_worker::mark_due() {
             }
             a.mark = job_mark(context().writer(), a.serial, caution);
             if (main()->file().exists()) a.job->marks.insert(a.mark);
+            if (a.job->is_reminder() && !a.job->has_replaced_run()) a.job->begun = a.job->present_run();
             a.save = saves_begun_ + 1;
             ++admitted_[std::size_t(caution)];
             marked_.push_back(&a);
@@ -306,19 +307,27 @@ void job_worker::put_back(std::deque<attempt*>& stage) {
 
 void job_worker::look_at(attempt& a) {
     a.has_changed = false;
-    a.serial = a.job->order->serial;
+    a.serial = a.job->present_order().serial;
     if (!a.serial) {
         if (a.job.exists()) a.job.erase(); // only a late note of a worker is left
         return leave(a, std::nullopt);
     }
-    if (a.job->given->id.empty()) return line_up(a);
+    if (!a.job->is_unique()) return line_up(a);
     open<job_id_entry>(a, job_id_key(queue_, a.job->given->id), [this, &a](auto const& id) { look_at_id(a, id); });
 }
 
 void job_worker::look_at_id(attempt& a, ref<job_id_entry> const& id) {
     auto const now_ms = context().now_ms();
     if (a.job->order->serial != a.serial) return leave(a, a.at_ms);
-    if (is_repeated_push(*id, *a.job)) {
+    if (auto const* const first = repeated_push(*id, *a.job)) {
+        if (has_other_payload(*first, *a.job)) {
+            auto p = a.job->present_progress();
+            p.error = "it has not run, because an earlier push has its id and another payload; cancel that one first, "
+                      "or choose another id";
+            p.failures = std::max<std::uint64_t>(p.failures, 1);
+            set_aside(a, std::move(p), "");
+            return leave(a, a.at_ms);
+        }
         a.job.erase();
         return leave(a, std::nullopt);
     }
@@ -341,6 +350,10 @@ void job_worker::line_up(attempt& a) {
         unconfirmed_.emplace(a.key, a.at_ms);
         return leave(a, std::nullopt);
     }
+    if (a.job->order->period_ms && !a.job->schedule()) {
+        record_failure(a, "this machine lacks the time zone '" + a.job->zone->name + "'; install tzdata", 1, true);
+        return leave(a, a.at_ms);
+    }
     auto const crashes = crashes_of(*a.job, *main());
     if (crashes.strictest >= in_turn) {
         record_failure(a, job_crash_text, crashes.count, crashes.strictest == alone);
@@ -352,7 +365,7 @@ void job_worker::line_up(attempt& a) {
     if (!a.job->marks.empty()) a.caution = suspect;
     if (was_blamed || a.crashes > 1) a.caution = in_turn;
     if ((was_blamed || a.crashes) && is_last) a.caution = alone;
-    a.bytes = a.job->order->payload.size();
+    a.bytes = a.job->present_order().payload.size();
     bytes_ += a.bytes;
     a.lined_up = context().now();
     due_[std::size_t(a.caution)].push_back(&a);
@@ -360,7 +373,7 @@ void job_worker::line_up(attempt& a) {
 }
 
 bool job_worker::is_still_due(attempt const& a) const {
-    if (a.id && is_repeated_push(*a.id, *a.job)) return false;
+    if (a.id && repeated_push(*a.id, *a.job)) return false;
     auto const p = a.job->present_progress();
     return p.serial == a.serial && !p.is_set_aside && p.next_ms <= context().now_ms();
 }
@@ -404,7 +417,7 @@ void job_worker::finish(attempt& a, ending const& how) {
 
 void job_worker::record(attempt& a, ending const& how) {
     auto const& job = a.job;
-    if (job->order->serial != a.serial) return;
+    if (job->present_order().serial != a.serial) return;
     if (how.error) {
         if (!how.was_cancelled && !std::exchange(a.has_failed, true)) record_failure(a, *how.error, 1, true);
         return;
@@ -413,20 +426,23 @@ void job_worker::record(attempt& a, ending const& how) {
     auto const now_ms = context().now_ms();
     if (context().setup.wants_note_of_job()) note_end(a);
     if (a.id) note_push(a.id, *job, now_ms, true);
-    if (job->order->period_ms <= 0) return job.erase();
-    auto const due_ms = next_period(job->present_progress().due_ms, job->order->period_ms, now_ms);
-    job->progress = job_progress{a.serial, due_ms, due_ms, 0, false, {}};
+    if (!job->has_replaced_run()) {
+        auto const times = job->order->period_ms > 0 ? job->schedule() : std::nullopt;
+        if (!times) return job.erase();
+        // If the zone of the schedule has just changed, its next time may be only an hour after this run.
+        auto const due_ms = times->after(std::max(now_ms, job->present_progress().due_ms + times->period_ms / 2));
+        job->progress = job_progress{a.serial, due_ms, due_ms, 0, false, {}};
+    }
+    job->begun = job_order();
     job->marks.clear();
 }
 
 void job_worker::note_end(attempt const& a) {
     auto& type = main()->type_of(struct_of<ended_job_entry>(), true);
     ref<ended_job_entry> const note(main(), &main()->objects().create(type, new_key(context())));
-    auto order = a.job->order.value();
-    order.due_ms = a.job->present_progress().due_ms;
     note->key = a.key;
-    note->order = std::move(order);
-    if (a.id) note->given = a.job->given.value();
+    note->order = a.job->present_run();
+    if (!a.job->given->id.empty()) note->given = a.job->given.value();
     note->began_ms =
         context().now_ms() - (context().now() - a.began.value_or(last_start_)) / std::chrono::milliseconds(1);
 }
@@ -438,17 +454,26 @@ void job_worker::record_failure(attempt& a, std::string error, std::uint64_t cou
     p.failures += count;
     auto const pause = deciding::pause_after(p.failures, options_.first_pause(), options_.longest_pause());
     p.next_ms = context().now_ms() + pause.count();
-    p.is_set_aside = may_set_aside && options_.attempts() && p.failures >= options_.attempts();
-    if (p.is_set_aside) {
-        node_alarm alarm{alarm_kind::job,
-                         "the job '" + printable(a.id ? prefix_ + a.job->given->id : a.key) +
-                             "' was set aside after attempt " + std::to_string(p.failures) +
-                             "; `dunlin jobs retry` starts it again. The last error was: " + printable(p.error)};
-        alarm.cause = key();
-        context().setup.alarm(std::move(alarm));
-    }
-    a.job->progress = std::move(p);
+    // Between two attempts, remind() replaces a failing run.
+    if (a.job->begun->serial && !a.job->has_replaced_run()) a.job->begun = job_order();
     a.job->marks.clear();
+    if (!may_set_aside || !options_.attempts() || p.failures < options_.attempts())
+        return void(a.job->progress = std::move(p));
+    if (a.id) free_id(a.id, *a.job, context().now_ms());
+    auto const when = " after attempt " + std::to_string(p.failures);
+    set_aside(a, std::move(p), when);
+}
+
+void job_worker::set_aside(attempt& a, job_progress p, std::string const& when) {
+    auto given = a.job->given.value();
+    node_alarm alarm{alarm_kind::job,
+                     "the job '" + printable(given.id.empty() ? a.key : prefix_ + given.id) + "' was set aside" + when +
+                         "; `dunlin jobs retry` starts it again. The last error was: " + printable(p.error)};
+    alarm.cause = key();
+    context().setup.alarm(std::move(alarm));
+    if (std::exchange(given.unique_ms, 0)) a.job->given = std::move(given);
+    p.is_set_aside = true;
+    a.job->progress = std::move(p);
 }
 
 void job_worker::unmark(ref<job_entry> const& job, std::string const& mark) {

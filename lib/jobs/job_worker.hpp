@@ -111,6 +111,7 @@ private:
     void record(attempt& a, ending const& how);
     void note_end(attempt const& a);
     void record_failure(attempt& a, std::string error, std::uint64_t count, bool may_set_aside);
+    void set_aside(attempt& a, job_progress p, std::string const& when);
     void unmark(ref<job_entry> const& job, std::string const& mark);
     void leave(attempt& a, std::optional<std::int64_t> until_ms);
 };

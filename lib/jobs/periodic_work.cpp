@@ -1,7 +1,7 @@
 #include "periodic_work.hpp"
 #include "../../net/explain.hpp"
 #include "../decide/decisions_body.hpp"
-#include "job_entry.hpp"
+#include "schedule.hpp"
 
 namespace dunlin {
 
@@ -41,7 +41,7 @@ void periodic_work::finish(ending const& how) {
         return timer_->expires_after(pause, [this] { step(); });
     }
     failures_ = 0;
-    due_ms_ = next_period(due_ms_, period_.count(), context().now_ms());
+    due_ms_ = job_schedule{due_ms_, period_.count()}.after(std::max(due_ms_, context().now_ms()));
     encoder value;
     value.i(due_ms_);
     if (auto const alive = body())

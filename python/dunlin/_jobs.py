@@ -1,8 +1,9 @@
 """Jobs: work that must happen at least once, on any one node. docs/guides/jobs.md has the rules."""
 
 import sys
+import time
 from collections.abc import Callable
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timezone
 from typing import Annotated, NamedTuple, Never, TypeAlias, TypeVar
 
 from . import _native
@@ -57,6 +58,27 @@ def _bytes_of(payload: str) -> bytes:
         raise BadArgument(f"payload={shown(payload)} has a lone surrogate; pass valid Unicode") from None
 
 
+def _due_of(due: datetime, period: float) -> tuple[float, str]:
+    """Seconds since 1970, and the zone in which they count. That is empty unless a time of day is to be kept."""
+    if not hasattr(due, "timestamp"):  # the times of other libraries work too
+        raise TypeError(f"due={shown(due)}: pass a datetime")
+    zone, offset = due.tzinfo, due.utcoffset()
+    if zone is None or offset is None:
+        raise BadArgument(f"due={shown(due)} has no time zone; write datetime.now(UTC), or pass tzinfo=ZoneInfo(...)")
+    if not period or period % 86400:
+        return due.timestamp(), ""
+    name = getattr(zone, "key", None) or getattr(zone, "zone", None)  # of zoneinfo and of pytz
+    if name:
+        return due.timestamp() + offset.total_seconds(), name
+    is_of_machine = isinstance(zone, timezone) and time.daylight and due.tzname() in time.tzname  # from astimezone()
+    if is_of_machine or zone.utcoffset(None) is None:
+        raise BadArgument(
+            f"due={shown(due)} does not name its zone, so its time of day would move with daylight saving; "
+            'pass a zone such as ZoneInfo("Europe/Berlin"), or UTC'
+        )
+    return due.timestamp(), ""
+
+
 class Queue:
     """Jobs that run at least once, on one node of the cluster. `Node.queue` gives one."""
 
@@ -70,7 +92,8 @@ class Queue:
         atomic or a transaction.
 
         The payload has at most 512 KiB. With an `id`, further pushes of that id are ignored for `unique_for` seconds (a
-        day), also after the job is done.
+        day), also after the job is done. One with another payload becomes a dead letter. A cancel or a dead letter
+        frees the id.
         """
         content, after = _bytes_of(payload), seconds(delay, "delay")
         queue = attempt.open_call().queue(self._part.now()) if (attempt := running()) else self._part.now()
@@ -127,13 +150,16 @@ class Queue:
         return offer
 
     def _remind(self, id: str, due: datetime, payload: _Payload = "", *, period: Duration = 0) -> Steps[Receipt]:
-        """Sets the job with this id. With a `period` in seconds, it is due again and again until it is cancelled."""
+        """Sets the job with this id. With a `period` in seconds, it is due again and again until it is cancelled.
+
+        `due` needs a time zone. A period of whole days keeps its local time of day. Setting the same schedule again, as
+        at each start, neither skips a run nor repeats one.
+        """
         refuse_in_transaction("remind()")
-        if not hasattr(due, "timestamp"):  # the times of other libraries work too
-            raise TypeError(f"due={shown(due)}: pass a datetime")
         each = seconds(period, "period")
+        since, zone = _due_of(due, each)
         queue = yield from self._part.get()
-        return Receipt((yield queue.remind(id, due.timestamp(), _bytes_of(payload), each)))
+        return Receipt((yield queue.remind(id, since, zone, _bytes_of(payload), each)))
 
     def _cancel(self, id: str) -> Steps[Receipt]:
         """Removes the job with this id. The receipt is false if there is none."""

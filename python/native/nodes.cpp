@@ -324,9 +324,13 @@ void bind_jobs(nb::module_& m) {
                                   after = in_ms(delay)](job_queue const& it) { return it.push(bytes, own, after); });
              })
         .def("remind",
-             [](any_queue const& q, std::string const& id, double due, nb::bytes const& payload, double period) {
-                 auto const start = [&, at = job_queue::time_point(from_seconds(due)), bytes = string_of(payload),
-                                     each = in_ms(period)](job_queue const& it, auto done) {
+             [](any_queue const& q, std::string const& id, double due, std::string const& zone,
+                nb::bytes const& payload, double period) {
+                 auto const since = std::chrono::microseconds(std::llround(std::clamp(due, -9e9, 9e9) * 1e6));
+                 auto const at = zone.empty() ? due_time(std::chrono::sys_days() + since)
+                                              : due_time(time_zone(zone), std::chrono::local_days() + since);
+                 auto const start = [&, bytes = string_of(payload), each = in_ms(period)](job_queue const& it,
+                                                                                          auto done) {
                      it.remind(id, at, bytes, each, std::move(done));
                  };
                  return operation(q, start, holding(q)).as_change();

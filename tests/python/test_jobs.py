@@ -4,7 +4,8 @@ import asyncio
 import queue
 import threading
 from collections.abc import Callable
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
+from zoneinfo import ZoneInfo
 
 import dunlin
 import pytest
@@ -218,3 +219,38 @@ def test_a_job_is_not_done_before_its_write_to_a_named_space_is_saved() -> None:
         signal.pause()
     """)
     assert run_script('print(dunlin.Node(data="state").space("tenant").open(Page, "home").visits)') == "3"
+
+
+def test_a_daily_reminder_keeps_its_local_time() -> None:
+    runs: queue.Queue[datetime] = queue.Queue()
+    with dunlin.Node() as node:
+        reports = node.queue("reports")
+        reports.work()(lambda job: runs.put(job.due))
+        reports.push("")
+        runs.get(timeout=60)
+        today = (datetime.now(UTC) + timedelta(seconds=2)).replace(microsecond=0).astimezone(ZoneInfo("Asia/Tokyo"))
+        first = today.replace(year=1948, month=7, day=1)  # a summer with daylight saving
+        assert first.utcoffset() != today.utcoffset()
+        reports.remind("daily", first, period=timedelta(days=1))
+        assert runs.get(timeout=60) == first
+        if datetime.now(UTC) < today:  # or else this machine has stalled, and the run counts as missed
+            assert runs.get(timeout=60) == today
+
+
+def test_a_reminder_needs_a_zone() -> None:
+    said = run_script(
+        """
+        import os, time
+        from datetime import datetime
+        import dunlin
+        os.environ["TZ"] = "Europe/Berlin"
+        time.tzset()
+        reports = dunlin.Node(data=":memory:").queue("reports")
+        for due, period in (datetime.now(), 0), (datetime.now().astimezone(), 86400), (datetime.now().astimezone(), 60):
+            try:
+                reports.remind("a", due, period=period)
+            except dunlin.BadValue as e:
+                print("zone" in str(e))
+        """
+    )
+    assert said.split() == ["True", "True"]

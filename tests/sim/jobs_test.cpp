@@ -1,5 +1,6 @@
 // Jobs, reminders and periodic work (docs/guides/jobs.md).
 #include "decision_fixture.hpp"
+#include <dunlin/lib/jobs/schedule.hpp>
 
 namespace decided {
 namespace {
@@ -59,8 +60,12 @@ struct mailers : cluster {
     }
     void remind(std::size_t i, std::string const& id, nanoseconds wait, std::string const& payload,
                 std::chrono::milliseconds period = 0s) {
+        remind(i, id, dunlin::due_time(in(wait)), payload, period);
+    }
+    void remind(std::size_t i, std::string const& id, dunlin::due_time const& due, std::string const& payload,
+                std::chrono::milliseconds period = 0s) {
         EXPECT_TRUE(value_of(call<dunlin::receipt>(
-            *this, i, [&](dunlin::node&, auto done) { mails(i).remind(id, in(wait), payload, period, done); })));
+            *this, i, [&](dunlin::node&, auto done) { mails(i).remind(id, due, payload, period, done); })));
     }
     bool cancel(std::size_t i, std::string const& id) {
         return bool(
@@ -457,7 +462,6 @@ TEST(jobs, are_cancelled_and_retried_by_their_own_id) {
     c.fails = true;
     for (auto const* id : {"a", "a", "a#"}) c.mails(1).push(id, dunlin::unique_job_id(id), 5s);
     EXPECT_TRUE(c.cancel(1, "a"));
-    c.mails(1).push("repeat", dunlin::unique_job_id("a"));
     c.advance(10s);
     EXPECT_EQ(c.failed(2).at(0).id, "a#");
     EXPECT_TRUE(value_of(call<dunlin::receipt>(c, 2, [&](dunlin::node&, auto done) { c.mails(2).retry("a#", done); })));
@@ -542,6 +546,141 @@ TEST(jobs, with_an_id_that_is_used_anew_outlast_a_late_repeat) {
     c.heal();
     c.advance(90s);
     EXPECT_EQ(c.payloads(), (std::multiset<std::string>{"first", "new"}));
+}
+
+TEST(jobs, have_a_free_id_after_a_cancel_or_a_dead_letter) {
+    mailers c(3, seed(34), dunlin::job_options().attempts(1));
+    dunlin::unique_job_id const id("order 17");
+    auto const other = (c.worker() + 1) % 3, apart = (other + 1) % 3;
+    c.partition({apart}, {});
+    c.mails(other).push("cancelled", id, 1min);
+    c.advance(1ms);
+    c.mails(apart).push("cancelled", id, 1min);
+    c.advance(2ms); // the owner notes the push while it is cancelled
+    EXPECT_TRUE(c.cancel(other, id.text));
+    c.advance(1s);
+    c.heal();
+    c.advance(2min);
+    c.fails = true;
+    c.mails(other).push("wrong address", id);
+    c.advance(5s);
+    c.fails = false;
+    for (int k = 0; k < 2; ++k) c.mails(apart).push("right address", id);
+    c.advance(5s);
+    EXPECT_EQ(c.payloads(), (std::multiset<std::string>{"wrong address", "right address"}));
+    ASSERT_EQ(c.failed(0).size(), 1U);
+    EXPECT_EQ(c.failed(0)[0].payload, "wrong address");
+}
+
+TEST(jobs, with_a_used_id_and_another_payload_become_dead_letters) {
+    mailers c(3, seed(35));
+    for (auto const* payload : {"first", "first", "second"}) c.mails(1).push(payload, dunlin::unique_job_id("a"));
+    c.advance(5s);
+    EXPECT_EQ(c.payloads(), std::multiset<std::string>{"first"});
+    ASSERT_EQ(c.failed(0).size(), 1U);
+    EXPECT_EQ(c.failed(0)[0].payload, "second");
+    EXPECT_TRUE(has_alarm(c, c.worker(), "another payload"));
+    EXPECT_TRUE(value_of(call<dunlin::receipt>(c, 2, [&](dunlin::node&, auto done) { c.mails(2).retry("a", done); })));
+    c.mails(1).push("first", dunlin::unique_job_id("a"));
+    c.advance(5s);
+    EXPECT_EQ(c.payloads(), (std::multiset<std::string>{"first", "second"}));
+}
+
+TEST(reminders, that_are_declared_at_each_start_run_once_in_each_period) {
+    for (int const ahead : {-100, 0, 1, 2}) { // -100: always the same first time
+        mailers c(3, seed(36));
+        auto const first = std::chrono::ceil<std::chrono::minutes>(c.in(0s));
+        auto const declare = [&](int periods) {
+            auto const due = std::chrono::floor<std::chrono::minutes>(c.in(0s)) + periods * 1min;
+            for (std::size_t i = 0; i < 3; ++i) c.remind(i, "report", periods < 0 ? first : due, "", 1min);
+        };
+        declare(-100);
+        for (int k = 0; k < 12; ++k) {
+            c.advance(23s);
+            for (std::size_t i = 0; i < 3; ++i) c.stop(i);
+            c.advance(14s);
+            c.restart_all();
+            declare(ahead);
+        }
+        c.advance(20s);
+        ASSERT_GE(c.runs.size(), 6U) << ahead;
+        for (std::size_t k = 0; k < c.runs.size(); ++k) EXPECT_EQ(c.runs[k].job.due, first + int(k) * 1min) << ahead;
+    }
+}
+
+TEST(reminders, with_a_period_can_be_moved_and_keep_a_run_that_is_overdue) {
+    mailers c(1, seed(37), {}, make_lone);
+    auto const first = std::chrono::ceil<std::chrono::seconds>(c.in(10s));
+    c.remind(0, "report", first, "", 1min);
+    c.remind(0, "report", first + 5min, "", 1min);
+    c.advance(5min);
+    c.stop(0);
+    c.advance(20s);
+    c.before_start([](std::size_t, dunlin::node&) {});
+    c.restart(0);
+    c.remind(0, "report", first + 5min + 40s, "", 1min);
+    c.mails(0).work([&](queued_job job) { return c.send(0, std::move(job)); });
+    c.advance(1min);
+    ASSERT_EQ(c.runs.size(), 2U);
+    EXPECT_EQ(c.runs[0].job.due, first + 5min);
+    EXPECT_EQ(c.runs[1].job.due, first + 5min + 40s);
+}
+
+TEST(reminders, that_are_replaced_during_a_run_that_fails_or_crashes_repeat_it) {
+    for (bool const crashes : {false, true}) {
+        mailers c(3, seed(38));
+        c.takes = 2s;
+        c.fails = true;
+        c.remind(0, "bill", 0s, "January");
+        ASSERT_TRUE(c.time().run_until([&] { return !c.runs.empty(); }, 10s));
+        c.remind(c.worker(), "bill", 1min, "February");
+        c.advance(1s);
+        if (crashes) c.crash_all(), c.restart_all();
+        c.advance(1500ms);
+        c.fails = false;
+        c.advance(2min);
+        ASSERT_EQ(c.payloads(), (std::multiset<std::string>{"January", "January", "February"}));
+        EXPECT_EQ(c.runs[1].job.due, c.runs[0].job.due);
+        EXPECT_EQ(c.runs[1].job.attempt, 2U);
+        EXPECT_EQ(c.runs[2].job.attempt, 1U);
+    }
+}
+
+TEST(reminders, that_fail_can_be_replaced_between_their_attempts) {
+    mailers c(1, seed(39), dunlin::job_options().pauses(1min, 1min), make_lone);
+    c.fails = true;
+    c.remind(0, "bill", 0s, "wrong");
+    c.advance(10s);
+    c.fails = false;
+    c.remind(0, "bill", 0s, "right");
+    c.advance(5min);
+    EXPECT_EQ(c.payloads(), (std::multiset<std::string>{"wrong", "right"}));
+}
+
+TEST(reminders, of_whole_days_keep_their_local_time) {
+    using namespace std::chrono;
+    auto const ms = [](auto time) { return duration_cast<milliseconds>(time.time_since_epoch()).count(); };
+    dunlin::job_schedule const nightly{ms(local_days(2027y / January / 1) + 150min), 86'400'000,
+                                       dunlin::time_zone("Europe/Berlin")};
+    auto const runs_after = [&](sys_days day) {
+        std::vector<long> minutes_of_day;
+        for (auto at = ms(day); minutes_of_day.size() < 3;)
+            minutes_of_day.push_back(((at = nightly.after(at)) - ms(day)) / 60'000 - 1440 * std::ssize(minutes_of_day));
+        return minutes_of_day;
+    };
+    EXPECT_EQ(runs_after(2027y / March / 27), (std::vector<long>{90, 90, 30}));   // 2:30 is skipped on the second day
+    EXPECT_EQ(runs_after(2050y / October / 29), (std::vector<long>{30, 30, 90})); // and here it comes twice
+    EXPECT_THROW(dunlin::time_zone("Berlin"), boost::system::system_error);
+    EXPECT_THROW(dunlin::time_zone("/etc/localtime"), boost::system::system_error);
+
+    mailers c(1, seed(40), {}, make_lone);
+    auto const today = floor<seconds>(nightly.zone->local(c.in(1min)));
+    auto first = today - days(1);
+    while (nightly.zone->at(today) - nightly.zone->at(first) == today - first) first -= days(1);
+    c.remind(0, "report", dunlin::due_time(*nightly.zone, first), "", 24h);
+    c.advance(2min);
+    ASSERT_EQ(c.runs.size(), 2U);
+    EXPECT_EQ(c.runs[1].job.due, nightly.zone->at(today));
 }
 
 TEST(reminders, stay_cancelled_if_most_voters_knew_it_in_time) {
