@@ -5,29 +5,33 @@ from typing import NamedTuple
 
 SYNC, AWARENESS, AUTH, QUERY_AWARENESS = range(4)
 STEP_1, STEP_2, UPDATE = range(3)
+NOTHING = b"\0\0"  # the empty update
 
 
 class Reader:
     """Raises ValueError for bytes that end too early."""
 
     def __init__(self, data: bytes) -> None:
-        self._data, self._at = data, 0
+        self.data, self.at = data, 0
 
     def number(self) -> int:
+        if self.at < len(self.data) and (value := self.data[self.at]) < 0x80:  # the usual case
+            self.at += 1
+            return value
         value = 0
-        for shift, byte in enumerate(self._data[self._at : self._at + 8]):
+        for shift, byte in enumerate(self.data[self.at : self.at + 8]):
             value |= (byte & 0x7F) << 7 * shift
             if byte < 0x80:
-                self._at += shift + 1
+                self.at += shift + 1
                 return value
         raise ValueError("a number is incomplete or too large")
 
     def part(self) -> bytes:
         size = self.number()
-        self._at += size
-        if self._at > len(self._data):
+        self.at += size
+        if self.at > len(self.data):
             raise ValueError("a message is incomplete")
-        return self._data[self._at - size : self._at]
+        return self.data[self.at - size : self.at]
 
 
 def encoded(*items: int | bytes) -> bytes:
@@ -62,21 +66,3 @@ def awareness_message(states: Iterable[Awareness]) -> bytes:
 def read_state_vector(data: bytes) -> dict[int, int]:
     source = Reader(data)
     return {source.number(): source.number() for _ in range(source.number())}
-
-
-def read_deletes(update: bytes) -> dict[int, list[tuple[int, int]]]:
-    """The deleted ranges of an update that inserts nothing."""
-    source = Reader(update[1:])
-    return {source.number(): [(source.number(), source.number()) for _ in range(source.number())] for _ in range(source.number())}
-
-
-def only_deletes_known(update: bytes, known: dict[int, int]) -> bool:
-    """True if the update inserts nothing, and a document with this state vector has all that it deletes."""
-    source = Reader(update)
-    if source.number():
-        return False
-    for _ in range(source.number()):
-        end = known.get(source.number(), 0)
-        if any(source.number() + source.number() > end for _ in range(source.number())):
-            return False
-    return True

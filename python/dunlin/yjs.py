@@ -8,7 +8,6 @@ import contextlib
 import inspect
 import json
 import logging
-import random
 import time
 from collections import deque
 from collections.abc import Awaitable, Callable, Collection, MutableMapping
@@ -28,7 +27,9 @@ from ._life import Part
 from ._object import Ephemeral, Object
 from ._space import Space
 from ._watch import Change, Watch
-from ._yjs_store import Document, Erased, Marker, Replica, erase_for_good, whole_copies
+from ._yjs_compaction import Upkeep, offer_work
+from ._yjs_store import Document, Erased, Replica, Stored, readable_copy
+from ._yjs_store import Marker as Marker  # noqa: PLC0414
 
 __all__ = ["Document", "Endpoint", "aerase", "aload", "asave", "erase", "load", "save"]
 
@@ -44,79 +45,47 @@ _DOCUMENT_BYTES_MAX = 32 << 20
 _AWARENESS_BYTES_MAX, _CLIENTS_PER_CONNECTION = 8 << 10, 16
 _AWARENESS_LIFE = 60  # seconds; Yjs renews it every 15
 _AUTHORIZE_EVERY = 30
-_MERGE_AFTER = 0.5  # seconds, or up to twice that, so that workers seldom do it at once
-_GOING_AWAY, _BAD_DATA, _NOT_ALLOWED, _TOO_LARGE, _TRY_AGAIN = 1001, 1007, 1008, 1009, 1013
+_PAUSE_PER_THOUSAND = 0.005  # seconds between the steps of a room, while its updates wait for a compaction
+_BACKLOG_FACTOR, _BACKLOG_LEAST = 4, 1 << 20  # the stored updates may have so many times `max_bytes`, or so many bytes
+_BYTES_PER_UPDATE = 64  # what a stored update costs beside its content
+_GOING_AWAY, _RIGHT_CHANGED, _TRY_AGAIN = 1001, 1008, 1013  # y-websocket connects again after these
+_BAD_DATA, _NOT_ALLOWED, _NO_SUCH_NAME, _ERASED, _TOO_LARGE = 4400, 4403, 4404, 4410, 4413  # and gives up after these
 
 
-_Stored: TypeAlias = tuple[Space, Document, Marker]
-
-
-def _open(space: Space, name: str) -> _Stored:
-    return space, space.open(Document, name), space.open(Marker, name)
-
-
-async def _aopen(space: Space, name: str) -> _Stored:
-    return space, await space.aopen(Document, name), await space.aopen(Marker, name)
-
-
-def _load(stored: _Stored) -> "pycrdt.Doc[Any]":
-    with contextlib.closing(Replica(*stored)) as replica:
-        return replica.doc
-
-
-def _save(stored: _Stored, update: bytes) -> None:
-    with contextlib.closing(Replica(*stored)) as replica:
-        replica.add(update, may_be_known=True)
-        replica.drop_deleted()
+def _save(stored: Stored, update: bytes) -> None:
+    upkeep = Upkeep(replica := Replica(stored))
+    upkeep.note(replica.add(update, may_be_known=True))
+    upkeep.finish()
 
 
 def load(space: Space, name: str) -> "pycrdt.Doc[Any]":
     """A copy of the document, for example to index its text. It is empty if there is none."""
-    return _load(_open(space, name))
+    return readable_copy(Stored.open(space, name))
 
 
 def save(space: Space, name: str, update: bytes) -> None:
     """Adds an update to the document, such as `doc.get_update()` of a changed copy. Its editors get it at once."""
-    _save(_open(space, name), update)
+    _save(Stored.open(space, name), update)
 
 
 def erase(space: Space, name: str) -> None:
     """Erases the document for good. A marker stays, so that no editor can bring it back."""
-    erase_for_good(*_open(space, name))
+    Stored.open(space, name).erase()
 
 
 async def aload(space: Space, name: str) -> "pycrdt.Doc[Any]":
     """`load` for asyncio."""
-    return _load(await _aopen(space, name))
+    return readable_copy(await Stored.aopen(space, name))
 
 
 async def asave(space: Space, name: str, update: bytes) -> None:
     """`save` for asyncio."""
-    _save(await _aopen(space, name), update)
+    _save(await Stored.aopen(space, name), update)
 
 
 async def aerase(space: Space, name: str) -> None:
     """`erase` for asyncio."""
-    erase_for_good(*await _aopen(space, name))
-
-
-async def _merge_rival_copies(space: Space) -> None:
-    """Two sides of a partition may each store a whole document, and no editor may come to merge them."""
-    checked: dict[str, int] = {}
-    with contextlib.suppress(Error), space.watch(Document) as changes:  # the next connection begins it again
-        async for change in changes:
-            if not (change.remote and change.key) or change.erased:
-                continue
-            stored = await _aopen(space, change.key)
-            copies = frozenset(whole_copies(stored[1]))
-            if len(copies) > 1:
-                await asyncio.sleep(_MERGE_AFTER * (1 + random.random()))
-            elif not copies or checked.get(change.key) == hash(copies):
-                continue
-            checked[change.key] = hash(copies)  # a new copy may have deleted what an edit of this node has
-            with contextlib.closing(Replica(*stored)) as replica:
-                if not replica.is_erased:
-                    replica.drop_deleted()
+    (await Stored.aopen(space, name)).erase()
 
 
 class _Visitors(Object, name="yjs_awareness"):
@@ -128,6 +97,11 @@ class _Closed(Exception):
     def __init__(self, code: int, reason: str = "") -> None:
         super().__init__(reason)
         self.code = code
+
+    async def tell(self, send: _Send) -> None:
+        reason = str(self).encode()[:120].decode(errors="ignore")
+        with contextlib.suppress(OSError, RuntimeError, Error):  # the client may have left first, or the disk fails
+            await send({"type": "websocket.close", "code": self.code, "reason": reason})
 
 
 class _Connection:
@@ -176,13 +150,14 @@ class _Connection:
 class _Room:
     """One document at one event loop, while it has connections."""
 
-    def __init__(self, stored: _Stored, visitors: _Visitors) -> None:
+    def __init__(self, stored: Stored, visitors: _Visitors) -> None:
         space, document, marker = stored
         self.connections: set[_Connection] = set()
         self.is_over = False
         self._document, self._states = document, visitors.states
         self._told: dict[int, wire.Awareness] = {}
-        self.replica = Replica(*stored, lambda news: self._post(wire.encoded(wire.SYNC, wire.UPDATE, news)))
+        self.replica = Replica(stored, lambda news: self._post(wire.encoded(wire.SYNC, wire.UPDATE, news)))
+        self._upkeep = Upkeep(self.replica)
         self._follow_awareness()
         steps = ((document, self._follow_document), (marker, self._follow_document), (visitors, self._follow_awareness))
         self._tasks = [asyncio.create_task(self._follow(space.watch(one), step)) for one, step in steps]
@@ -190,12 +165,15 @@ class _Room:
     def close(self) -> None:
         for task in self._tasks:
             task.cancel()
-        with contextlib.suppress(Error):  # the next editor does it
+        with contextlib.suppress(Error):  # the job of the last round does it, or the next editor
             if not self.is_over:
-                self.replica.follow()
-                if not self.replica.is_erased:
-                    self.replica.drop_deleted()
-        self.replica.close()
+                self._upkeep.finish()
+
+    def add(self, update: bytes, *, may_be_known: bool) -> None:
+        if update != wire.NOTHING:
+            self._upkeep.begin_round()
+            self._upkeep.note(self.replica.add(update, may_be_known=may_be_known))
+            self._upkeep.keep_short()
 
     def _post(self, message: bytes) -> None:
         for one in self.connections:
@@ -207,6 +185,8 @@ class _Room:
             with watch:
                 async for _ in watch:
                     step()
+                    if thousands := len(self.replica.sizes) // 1000:  # a step lists all stored updates
+                        await asyncio.sleep(thousands * _PAUSE_PER_THOUSAND)
         except _Closed as closed:
             ending = closed
         except Error as failure:
@@ -219,7 +199,7 @@ class _Room:
     def _follow_document(self) -> None:
         self.replica.follow()
         if self.replica.is_erased:
-            raise _Closed(_GOING_AWAY, "the document was erased")
+            raise _Closed(_ERASED, "the document was erased")
 
     def _follow_awareness(self) -> None:
         present = {}
@@ -237,7 +217,7 @@ class _Room:
 
     def greet(self, new: _Connection) -> None:
         self.connections.add(new)
-        new.post(wire.encoded(wire.SYNC, wire.STEP_1, self.replica.doc.get_state()))
+        new.post(wire.encoded(wire.SYNC, wire.STEP_1, self.replica.state()))
         self.tell_awareness(new)
 
     def tell_awareness(self, to: _Connection) -> None:
@@ -275,6 +255,21 @@ class _Room:
                     self._states.pop(client, None)
 
 
+def _name_in(scope: _Message) -> str:
+    """The path behind the mount point. `root_path` ends with that point, and `path` may lack the prefix of a proxy."""
+    path, root = scope["path"] + "/", scope.get("root_path", "")
+    mount = root.removeprefix(scope.get("app_root_path", root))  # only Starlette tells the two apart
+    prefix = next((one for one in (root, root.rstrip("/"), mount) if path.startswith(one + "/")), None)
+    endings = [root[at:] for at, letter in enumerate(root) if letter == "/"]
+    if prefix is None or (not prefix and any(path.startswith(one + "/") for one in endings if one != "/")):
+        log.error("the Yjs endpoint cannot tell the name in %r: let the path begin with root_path=%r", path[:200], root)
+        raise _Closed(_NO_SUCH_NAME, "the path does not begin with the root_path of the server")
+    name: str = path[len(prefix) + 1 : -1]
+    if not 0 < len(name.encode()) <= _NAME_BYTES_MAX:
+        raise _Closed(_NO_SUCH_NAME, f"the name of a document has 1 to {_NAME_BYTES_MAX} bytes")
+    return name
+
+
 class Endpoint:
     """An ASGI application for the clients `y-websocket`. The rest of the path is the name of the document.
 
@@ -305,8 +300,8 @@ class Endpoint:
         self._space, self._authorize, self._origins = space, authorize, frozenset(origins)
         self._max_bytes, self._max_rate = max_bytes, max_rate
         self._rooms: dict[tuple[asyncio.AbstractEventLoop, str], _Room] = {}
-        self._merger: asyncio.Task[None] | None = None
         self._gated = AsgiGate(self._answer, space._of.life) if isinstance(space._of, Part) else self._answer
+        offer_work(space)
 
     async def __call__(self, scope: _Message, receive: _Receive, send: _Send) -> None:
         await self._gated(scope, receive, send)
@@ -317,17 +312,19 @@ class Endpoint:
             await send({"type": "http.response.body", "body": b"This address takes only WebSockets.\n"})
         if scope["type"] != "websocket" or (await receive())["type"] != "websocket.connect":
             return
-        name = scope["path"].removeprefix(scope.get("root_path", "")).removeprefix("/")
-        is_valid = 0 < len(name.encode()) <= _NAME_BYTES_MAX and self._allows_origin(scope)
         try:
-            right = await self._right(scope, name) if is_valid else None
-            if not right:
-                raise _Closed(_NOT_ALLOWED)
-            await self._serve(scope, name, _Connection(right == "write", 3 * self._max_bytes), receive, send)
+            name = _name_in(scope)
+            if not (self._allows_origin(scope) and (right := await self._right(scope, name))):
+                raise _Closed(_NOT_ALLOWED, "you may not open this document")
         except _Closed as closed:
-            reason = str(closed).encode()[:120].decode(errors="ignore")
-            with contextlib.suppress(OSError, RuntimeError, Error):  # the client may have left first, or the disk fails
-                await send({"type": "websocket.close", "code": closed.code, "reason": reason})
+            with contextlib.suppress(OSError):
+                await send({"type": "websocket.accept"})  # a page gets no code if the handshake fails
+            await closed.tell(send)
+            return
+        try:
+            await self._serve(scope, name, right, receive, send)
+        except _Closed as closed:
+            await closed.tell(send)
 
     def _allows_origin(self, scope: _Message) -> bool:
         """A browser sends the user's cookies also from the pages of other sites."""
@@ -345,20 +342,19 @@ class Endpoint:
             raise TypeError(f"`authorize` has returned {right!r}; return 'write', 'read' or None")
         return right
 
-    async def _serve(self, scope: _Message, name: str, own: _Connection, receive: _Receive, send: _Send) -> None:
+    async def _serve(self, scope: _Message, name: str, right: _Right, receive: _Receive, send: _Send) -> None:
         try:
-            stored, visitors = await _aopen(self._space, name), await self._space.aopen(_Visitors, name)
+            stored, visitors = await Stored.aopen(self._space, name), await self._space.aopen(_Visitors, name)
         except Error as failure:
             raise _Closed(_TRY_AGAIN, failure.code) from None
         await send({"type": "websocket.accept"})
-        if stored[2].is_set:
-            raise _Closed(_GOING_AWAY, "the document was erased")
-        if not self._merger or self._merger.done() or self._merger.get_loop().is_closed():
-            self._merger = asyncio.create_task(_merge_rival_copies(self._space))
+        if stored.marker.is_set:
+            raise _Closed(_ERASED, "the document was erased")
         place = asyncio.get_running_loop(), name
         room = self._rooms.get(place)
         if not room or room.is_over:
             room = self._rooms[place] = _Room(stored, visitors)
+        own = _Connection(right == "write", 3 * max(self._max_bytes, room.replica.stored_bytes))
         work = (self._receive_all(room, own, receive), own.send_all(send), self._check_right(scope, name, own), own.until_closed())
         tasks = list(map(asyncio.create_task, work))
         try:
@@ -380,8 +376,8 @@ class Endpoint:
         """A client whose right has changed connects again, and so sends the edits that were refused."""
         while True:
             await asyncio.sleep(_AUTHORIZE_EVERY)
-            if await self._right(scope, name) != ("write" if own.may_write else "read"):
-                raise _Closed(_NOT_ALLOWED, "the rights have changed")
+            if (right := await self._right(scope, name)) != ("write" if own.may_write else "read"):
+                raise _Closed(_RIGHT_CHANGED if right else _NOT_ALLOWED, "the rights have changed")
 
     async def _receive_all(self, room: _Room, own: _Connection, receive: _Receive) -> None:
         free_at = time.monotonic()  # when the messages so far would have ended at the allowed rate
@@ -393,7 +389,7 @@ class Endpoint:
                 await self._space.aready()
                 cost = len(data) / self._max_bytes + self._take(room, own, wire.Reader(data))
             except Erased:
-                raise _Closed(_GOING_AWAY, "the document was erased") from None
+                raise _Closed(_ERASED, "the document was erased") from None
             except (ValueError, RecursionError) as failure:
                 raise _Closed(_BAD_DATA, str(failure)) from None
             except Error as failure:
@@ -415,18 +411,21 @@ class Endpoint:
         step, data = message.number(), message.part()
         if step == wire.STEP_1:
             wire.read_state_vector(data)
-            own.post(answer := wire.encoded(wire.SYNC, wire.STEP_2, room.replica.doc.get_update(data)))
+            own.post(answer := wire.encoded(wire.SYNC, wire.STEP_2, room.replica.since(data)))
             return cost + len(answer) / self._max_bytes
         if not own.may_write:
             if step == wire.UPDATE:
                 own.post(wire.encoded(wire.AUTH, 0, b"you may only read this document"))
-        elif data[:1] != b"\0" and self._is_full(room.replica) and not room.replica.would_fit(data, self._max_bytes):
-            raise _Closed(_TOO_LARGE, f"a document has at most {self._max_bytes} bytes")
         else:
-            room.replica.add(data, may_be_known=step == wire.STEP_2)
+            self._require_room(room.replica, data)
+            room.add(data, may_be_known=step == wire.STEP_2)
         return cost
 
-    def _is_full(self, replica: Replica) -> bool:
-        if replica.size() > self._max_bytes:
-            replica.drop_deleted()
-        return replica.size() > self._max_bytes
+    def _require_room(self, replica: Replica, update: bytes) -> None:
+        """A full document still takes an update that only deletes."""
+        inserts = not update.startswith(b"\0")
+        if inserts and replica.size_exceeds(self._max_bytes) and not replica.would_fit(update, self._max_bytes):
+            raise _Closed(_TOO_LARGE, f"a document has at most {self._max_bytes} bytes")
+        backlog = replica.stored_bytes + _BYTES_PER_UPDATE * len(replica.sizes)
+        if backlog > max(_BACKLOG_FACTOR * self._max_bytes, _BACKLOG_LEAST) * (1 if inserts else 2):
+            raise _Closed(_TRY_AGAIN, "the document waits for its compaction; see `dunlin health`")

@@ -9,12 +9,13 @@ import random
 import dunlin
 import pycrdt
 import pytest
+from conftest import eventually
 from dunlin import _yjs_wire as wire
 from dunlin import yjs
-from dunlin._yjs_mend import Mender, _Scan
+from dunlin._yjs_mend import Scan, unmasked
 from hypothesis import HealthCheck, example, given, settings
 from hypothesis import strategies as st
-from test_live import apart, concurrently, settle
+from test_live import concurrently, settle
 
 
 def by_query(scope, _name):
@@ -26,6 +27,7 @@ class Client:
         self.doc = pycrdt.Doc()
         self.text = self.doc.get("text", type=pycrdt.Text)
         self.others, self.closed, self.is_synced, self.refusals = {}, None, False, 0
+        self.received, self.is_accepted = [], False
         self._outbox, self._is_remote = asyncio.Queue(), False
         self._subscription = self.doc.observe(lambda event: self._is_remote or self.send(wire.SYNC, wire.UPDATE, event.update))
         self._outbox.put_nowait({"type": "websocket.connect"})
@@ -39,12 +41,16 @@ class Client:
     def announce(self, client, clock, json):
         self._outbox.put_nowait({"type": "websocket.receive", "bytes": wire.awareness_message([wire.Awareness(client, clock, json)])})
 
+    def apply(self, update):
+        self.doc.apply_update(update)
+
     async def leave(self):
         self._outbox.put_nowait({"type": "websocket.disconnect"})
         await self.task
 
     async def _take(self, message):
-        self.closed = message.get("code")
+        self.closed = message.get("code") if self.is_accepted else None  # a refused handshake has no code
+        self.is_accepted |= message["type"] == "websocket.accept"
         source = wire.Reader(message.get("bytes", b"\x7f"))
         kind = source.number()
         self.refusals += kind == wire.AUTH
@@ -54,8 +60,9 @@ class Client:
             step, data = source.number(), source.part()
             if step == wire.STEP_1:
                 return self.send(wire.SYNC, wire.STEP_2, self.doc.get_update(data))
+            self.received.append(data)
             self._is_remote = True
-            self.doc.apply_update(data)
+            self.apply(data)
             self._is_remote, self.is_synced = False, self.is_synced or step == wire.STEP_2
         return None
 
@@ -99,8 +106,8 @@ def test_editors_at_two_nodes_end_equal_and_the_document_stays_small(pair):
     wanted, size = asyncio.run(work())
     for node in pair:
         assert str(yjs.load(node, "doc").get("text", type=pycrdt.Text)) == wanted
-        assert len(node.open(yjs.Document, "doc").updates) < 200
-        assert stored_bytes(node) < 4 * size
+        eventually(lambda node=node: len(node.open(yjs.Document, "doc").updates) < 200)
+        eventually(lambda node=node: stored_bytes(node) < 4 * size)
 
 
 def test_large_updates_and_those_that_come_too_early_are_kept():
@@ -168,16 +175,20 @@ def test_rights_origins_and_limits(node, monkeypatch):
         own_site = [(b"host", b"shop.test"), (b"origin", b"https://shop.test")]
         refused = [Client(endpoint, ""), Client(endpoint, name=""), Client(endpoint, headers=[own_site[0], (b"origin", b"https://other.test")])]
         writer, reader, flooder = Client(endpoint, headers=own_site), Client(endpoint, "read"), Client(endpoint)
-        await until(lambda: all(one.closed == 1008 for one in refused) and reader.is_synced)
+        await until(lambda: [one.closed for one in refused] == [4403, 4404, 4403] and reader.is_synced)
         reader.text += "forbidden"
         flooder.text += "x" * 20_000
         writer.text += "allowed"
-        await until(lambda: reader.refusals and flooder.closed == 1009 and "allowed" in str(reader.text))
+        await until(lambda: reader.refusals and flooder.closed == 4413 and "allowed" in str(reader.text))
         assert str(yjs.load(node, "doc").get("text", type=pycrdt.Text)) == "allowed"
+        rights["write"] = "read"
+        await until(lambda: writer.closed == 1008)  # it connects again
+        demoted = Client(endpoint)
+        await until(lambda: demoted.is_synced)
         del rights["write"]
-        await until(lambda: writer.closed == 1008)
+        await until(lambda: demoted.closed == 4403)
         dunlin.erase(node.open(yjs.Document, "doc"))
-        await until(lambda: reader.closed == 1001)
+        await until(lambda: reader.closed == 4410)
 
     monkeypatch.setattr(yjs, "_AUTHORIZE_EVERY", 0.05)
     asyncio.run(work())
@@ -197,7 +208,7 @@ def test_bad_messages_close_only_their_own_connection(node):
             bad.send(*chance.choice([(wire.SYNC, wire.UPDATE), (wire.SYNC, wire.STEP_1), (wire.AWARENESS,)]), bytes(data))
             with contextlib.suppress(asyncio.CancelledError):
                 await bad.leave()
-            closed += bad.closed == 1007
+            closed += bad.closed == 4400
         good.text += "!"
         late = Client(endpoint)
         await until(lambda: str(late.text) == "hello!")
@@ -257,7 +268,7 @@ def test_an_editor_that_types_during_the_erase_is_told_of_it(node, turns):
         one.text += "late"
         await yjs.aerase(node, "doc")
         await until(one.task.done)
-        assert one.closed == 1001
+        assert one.closed == 4410
 
     asyncio.run(work())
 
@@ -269,10 +280,10 @@ def test_an_erased_document_does_not_come_back(node):
         one.text += "PRIVATE"
         await until(lambda: node.open(yjs.Document, "doc").updates)
         await yjs.aerase(node, "doc")
-        await until(lambda: one.closed == 1001)
+        await until(lambda: one.closed == 4410)
         again = Client(endpoint)
         again.doc.apply_update(one.doc.get_update())
-        await until(lambda: again.closed == 1001)
+        await until(lambda: again.closed == 4410)
         with pytest.raises(ValueError, match="erased for good"):
             await yjs.asave(node, "doc", one.doc.get_update())
         assert str((await yjs.aload(node, "doc")).get("text", type=pycrdt.Text)) == ""
@@ -314,23 +325,13 @@ def test_an_erase_wins_over_an_editor_that_was_cut_off(sites, is_known):
         assert text_at(node) == ""
 
 
-@pytest.mark.parametrize("has_had_a_connection", [True, False])
-def test_an_endpoint_merges_rival_copies_so_that_deleted_text_leaves(sites, has_had_a_connection):
-    async def work():
-        endpoint = yjs.Endpoint(b, authorize=by_query)
-        if has_had_a_connection:
-            await visit(endpoint)
-        await asyncio.to_thread(a.start)
-        await asyncio.to_thread(settle, a, b)
-        if not has_had_a_connection:
-            await visit(endpoint)
-        await until(lambda: not any(map(stores_private_text, sites)))
-
+def test_a_visit_merges_what_two_programs_without_an_endpoint_have_compacted_apart(sites):
     a, b = sites
     change(a, append="hello! PRIVATE")
-    apart(sites, lambda _: change(a, delete=slice(6, 14)), lambda _: change(b, delete=slice(5, 6)))
+    concurrently(sites, lambda _: change(a, delete=slice(6, 14)), lambda _: change(b, delete=slice(5, 6)))
     assert stores_private_text(b)
-    asyncio.run(work())
+    asyncio.run(visit(yjs.Endpoint(b, authorize=by_query)))
+    eventually(lambda: not any(map(stores_private_text, sites)))
     assert text_at(a) == text_at(b) == "hello"
 
 
@@ -361,7 +362,7 @@ def test_a_visit_drops_the_text_that_was_deleted_before_a_restart():
         asyncio.run(delete_and_stop(node))
     with dunlin.Node(data="state") as node:
         asyncio.run(visit(yjs.Endpoint(node, authorize=by_query)))
-        assert (text_at(node), stores_private_text(node)) == ("hello", False)
+        eventually(lambda: (text_at(node), stores_private_text(node)) == ("hello", False))
 
 
 def test_text_that_was_deleted_at_another_site_leaves_the_edit_that_brought_it(sites):
@@ -380,8 +381,7 @@ def test_text_that_was_deleted_at_another_site_leaves_the_edit_that_brought_it(s
     concurrently(sites, paste, delete)
     assert stores_private_text(sites[0])
     asyncio.run(visit(yjs.Endpoint(sites[0], authorize=by_query), "!"))
-    settle(*sites)
-    assert [(text_at(node), stores_private_text(node)) for node in sites] == [("hello!", False)] * 2
+    eventually(lambda: [(text_at(node), stores_private_text(node)) for node in sites] == [("hello!", False)] * 2)
 
 
 def test_a_full_document_takes_an_update_that_makes_it_fit(node):
@@ -391,7 +391,7 @@ def test_a_full_document_takes_an_update_that_makes_it_fit(node):
         await until(lambda: editor.is_synced)
         for piece in "a" * 4000, "b" * 8000, "c":
             editor.text += piece
-        await until(lambda: editor.closed == 1009)
+        await until(lambda: editor.closed == 4413)
         del editor.text[4000:12_000]
         again = Client(endpoint)
         again.doc.apply_update(editor.doc.get_update())
@@ -402,9 +402,7 @@ def test_a_full_document_takes_an_update_that_makes_it_fit(node):
     asyncio.run(work())
 
 
-def test_two_sites_that_merge_rival_copies_at_once_come_to_rest(sites):
-    """The bytes of equal documents differ if they have JSON objects."""
-
+def test_two_sites_that_compact_at_once_end_with_one_copy(sites):
     def edit_shapes(node, how):
         doc = yjs.load(node, "doc")
         state = doc.get_state()
@@ -412,12 +410,13 @@ def test_two_sites_that_merge_rival_copies_at_once_come_to_rest(sites):
         yjs.save(node, "doc", doc.get_update(state))
 
     def merge(node):
-        asyncio.run(visit(yjs.Endpoint(node, authorize=by_query)))
+        yjs.save(node, "doc", wire.NOTHING)
 
     edit_shapes(sites[0], lambda shapes: shapes.update({str(k): {"x": k, "y": k, "color": "red"} for k in range(50)}))
     concurrently(sites, lambda a: edit_shapes(a, lambda shapes: shapes.pop("1")), lambda b: edit_shapes(b, lambda shapes: shapes.pop("2")))
-    for _ in range(2):
-        concurrently(sites, merge, merge)
+    concurrently(sites, merge, merge)
+    merge(sites[0])
+    settle(*sites)
     for node in sites:
         assert len(node.open(yjs.Document, "doc").updates) == 1
         assert set(yjs.load(node, "doc").get("shapes", type=pycrdt.Map)) == set(map(str, range(50))) - {"1", "2"}
@@ -472,11 +471,182 @@ def test_an_edit_inside_an_emoji_may_be_saved_in_any_order(node, wanted):
 
 
 @pytest.mark.parametrize(("update", "value"), [(HALF_AS_ATTRIBUTE, "\ufffd"), (LARGE_ATTRIBUTE, 1e19)], ids=["half", "large"])
-def test_an_attribute_that_pycrdt_refuses_does_not_lock_out_its_editor(node, update, value):
-    assert after_edits(node, around(update)) == [("a", {"k": value}), ("b", None)]
+def test_a_program_reads_the_nearest_value_of_an_attribute_that_pycrdt_refuses(node, update, value):
+    for one in around(update):
+        yjs.save(node, "doc", bytes.fromhex(one))
+    assert yjs.load(node, "doc").get("t", type=pycrdt.Text).diff() == [("a", {"k": value}), ("b", None)]
+
+
+# What Yjs 13.6.33 writes for a new item of the client 7, and for the value in it.
+IN_MAP, IN_TEXT = b"\1\1\7\0\x28\1\1m\1k\1", b"\1\1\7\0\5\1\1t"
+WRITTEN = {
+    "BigInt": (IN_MAP, b"\x7a" + (123).to_bytes(8)),
+    "minus zero": (IN_MAP, b"\x7d\x40"),
+    "nested": (IN_MAP, b"\x76\1\1a\x75\2\x7a" + (123).to_bytes(8) + b"\x7d\x40"),
+    "embed": (IN_TEXT, wire.encoded(b'{"e":0.9999999999999999}')),
+    "large number": (IN_TEXT, wire.encoded(b'{"e":10000000000000000000}')),
+    "half an emoji": (IN_TEXT, wire.encoded(b'{"e":"\\ud83d"}')),
+    "format": (b"\1\1\7\0\6\1\1t\1k", wire.encoded(b"0.9999999999999999")),
+    "subdocument": (b"\1\1\7\0\x29\1\1m\1k", b"\1g\x76\2\x08autoLoad\x78\4meta\x76\1\1a\x7d\1"),
+    "hook": (b"\1\1\7\0\7\1\1x", b"\5\2hk"),
+}
+
+
+class Recorder(Client):
+    """It only keeps the bytes that it gets."""
+
+    def apply(self, update):
+        pass
+
+
+@pytest.mark.parametrize("kind", WRITTEN)
+def test_editors_get_a_value_as_it_was_written(node, kind):
+    async def next_editor():
+        late = Recorder(yjs.Endpoint(node, authorize=by_query))
+        await until(lambda: late.is_synced)
+        await late.leave()
+        return late.received[0]
+
+    async def work():
+        endpoint = yjs.Endpoint(node, authorize=by_query)
+        writer, near, far = Recorder(endpoint), Recorder(endpoint), Recorder(yjs.Endpoint(node, authorize=by_query))
+        await until(lambda: writer.is_synced and near.is_synced and far.is_synced)
+        writer.send(wire.SYNC, wire.STEP_2, update)
+        await until(lambda: len(near.received) == len(far.received) == 2)
+        assert near.received[1] == far.received[1] == await next_editor() == update
+        for _ in range(100):
+            writer.text += "x"
+        for one in writer, near, far:
+            await one.leave()
+        assert len(node.open(yjs.Document, "doc").updates) < 64
+        assert update[2:-1] in await next_editor()
+
+    update = b"".join(WRITTEN[kind]) + b"\0"
+    asyncio.run(work())
+    copy = yjs.load(node, "doc")
+    del copy.get("text", type=pycrdt.Text)[1:]
+    yjs.save(node, "doc", copy.get_update())
+    assert (text_at(node), len(node.open(yjs.Document, "doc").updates)) == ("x", 1)
+    assert update[2:-1] in asyncio.run(next_editor())
+
+
+@pytest.mark.parametrize(
+    "bad",
+    [IN_TEXT + b'\5{"e":', IN_TEXT + b'\3"\xff"', IN_MAP + b"\x75\1\x77\1\xff", IN_MAP + b"\x75\1\7"],
+)
+def test_a_value_at_which_editors_would_throw_is_refused(node, bad):
+    with pytest.raises(ValueError, match="no valid update"):
+        yjs.save(node, "doc", bad + b"\0")
+    assert not node.all(yjs.Document).count()
+
+
+def test_updates_reach_an_editor_whole_in_any_order(node):
+    """pycrdt alone forgets the last letter if the second comes last."""
+
+    async def work(name, order):
+        endpoint = yjs.Endpoint(node, authorize=by_query)
+        writer, reader = Client(endpoint, name=name), Client(endpoint, name=name)
+        await until(lambda: reader.is_synced)
+        for update in order:
+            writer.send(wire.SYNC, wire.UPDATE, update)
+        await writer.leave()
+        await until(lambda: str(reader.text) == "bc" and dict(reader.doc.get("m", type=pycrdt.Map)) == {"x": 1})
+        await reader.leave()
+
+    doc, updates = pycrdt.Doc(), []
+    text, values = doc.get("text", type=pycrdt.Text), doc.get("m", type=pycrdt.Map)
+    subscription = doc.observe(lambda event: updates.append(event.update))
+    text += "a"
+    text += "b"
+    values["x"] = 1
+    text += "c"
+    del text[0]
+    doc.unobserve(subscription)
+    for number, order in enumerate(itertools.permutations(updates)):
+        asyncio.run(work(str(number), order))
+        assert str(yjs.load(node, str(number)).get("text", type=pycrdt.Text)) == "bc"
+    yjs.save(node, "doc", pycrdt.merge_updates(updates[0], *updates[2:]))
+    assert text_at(node) == ""
+    yjs.save(node, "early", pycrdt.merge_updates(updates[0], updates[3]))
+    assert str(yjs.load(node, "early").get("text", type=pycrdt.Text)) == "a"
+
+
+def test_pycrdt_gets_no_item_before_its_causes(node, monkeypatch):
+    """It may leave a hole in its Doc otherwise, which loses content at the next compaction."""
+
+    def apply_and_check(doc, update):
+        apply(doc, update)
+        assert pycrdt.get_update(update, doc.get_state()).startswith(b"\0")
+
+    chance, writers, updates = random.Random(3), [pycrdt.Doc(client_id=k) for k in (1, 2, 3)], []
+    for number in range(60):
+        doc = chance.choice(writers)
+        state = doc.get_state()
+        if number % 4:
+            edit(doc.get("text", type=pycrdt.Text), chance)
+        else:
+            doc.get("m", type=pycrdt.Map)[str(number)] = number
+        updates.append(doc.get_update(state))
+        for one in writers:
+            one.apply_update(updates[-1])
+    chance.shuffle(updates)
+    apply = pycrdt.Doc.apply_update
+    monkeypatch.setattr(pycrdt.Doc, "apply_update", apply_and_check)
+    for update in updates:
+        yjs.save(node, "doc", update)
+    assert text_at(node) == str(writers[0].get("text", type=pycrdt.Text))
+
+
+def name_at(node, app, path, root_path):
+    """The name that `authorize` gets, or else the close code."""
+
+    async def work():
+        client = Client(lambda scope, *rest: served(scope | {"path": path, "root_path": root_path}, *rest))
+        await client.task
+        return names[0] if names else client.closed
+
+    names = []
+    served = app(yjs.Endpoint(node, authorize=lambda _, name: names.append(name)))
+    return asyncio.run(work())
+
+
+@pytest.mark.parametrize("name", ["notes", "yjs/notes", "api/a/", "apiary"])
+@pytest.mark.parametrize("root_path", ["", "/", "/api", "/api/", "/a/api", "/y"])
+@pytest.mark.parametrize("is_stripped", [True, False])
+def test_a_name_is_the_path_behind_the_mount_point(node, name, root_path, is_stripped):
+    def app(endpoint):
+        return routing.Router([routing.Mount("/yjs", endpoint)])
+
+    routing = pytest.importorskip("starlette.routing")
+    assert name_at(node, app, ("" if is_stripped else root_path) + f"/yjs/{name}", root_path) == name
+
+
+@pytest.mark.parametrize(
+    ("root_path", "path", "wanted"),
+    [
+        ("/api", "/api/notes", "notes"),
+        ("/api/", "/api/notes", "notes"),
+        ("/api", "/apiary", "apiary"),
+        ("/api", "/api", 4404),
+        ("/api/yjs", "/yjs/notes", 4404),  # "notes" if "/yjs" is a mount point, and "yjs/notes" if not
+    ],
+)
+def test_a_name_without_starlette(node, root_path, path, wanted):
+    assert name_at(node, lambda endpoint: endpoint, path, root_path) == wanted
+
+
+def test_an_editor_gets_a_document_that_is_far_above_the_limit(node):
+    async def work():
+        editor = Client(yjs.Endpoint(node, authorize=by_query, max_bytes=1000))
+        await until(lambda: editor.is_synced or editor.closed)
+        assert len(editor.text) == 10_000
+
+    change(node, append="x" * 10_000)
+    asyncio.run(work())
 
 
 SAMPLES = [bytes.fromhex(one) for one in (*itertools.chain(*CUTS.values()), HALF_AS_ATTRIBUTE, LARGE_ATTRIBUTE)]
+SAMPLES += [item + value + b"\0" for item, value in WRITTEN.values()]
 DAMAGED = st.builds(
     lambda update, at, gap, noise: update[:at] + noise + update[at + gap :],
     st.sampled_from(SAMPLES), st.integers(0, 40), st.integers(0, 2), st.binary(max_size=9),
@@ -491,13 +661,6 @@ VALUES = st.recursive(
 steadily = settings(deadline=None, derandomize=True, database=None, suppress_health_check=list(HealthCheck))
 
 
-def mender_with_a_cut():
-    """It has to read each update."""
-    mender = Mender()
-    mender.learn(SAMPLES[:2])
-    return mender
-
-
 @settings(steadily, max_examples=300)
 @given(st.binary() | st.sampled_from(SAMPLES) | DAMAGED)
 @example(b"\xff" * 7 + b"\x7f" + b"\0" * 30)  # countless clients
@@ -506,15 +669,19 @@ def mender_with_a_cut():
 @example(ROOT % 5 + wire.encoded(b"[" * 5000 + b"1" * 19, 0))
 @example(ROOT % 5 + wire.encoded(b"1" * 5000, 0))
 @example(ROOT % 5 + wire.encoded(b"1" * 400, 0))
-def test_the_mender_ends_without_an_error_for_any_bytes(update):
-    for mender in Mender(), mender_with_a_cut():
-        mender.learn([update])
-        assert isinstance(mender.mend(update), bytes)
+def test_any_bytes_are_refused_or_come_back_from_their_masks(update):
+    with contextlib.suppress(ValueError):
+        Scan(update, masks=False)
+    try:
+        scan = Scan(update, masks=True)
+    except ValueError:
+        return
+    assert unmasked(scan.mended) == update
 
 
 @settings(steadily, max_examples=50)
 @given(st.lists(st.tuples(WORDS, VALUES), min_size=1, max_size=4))
-def test_the_mender_leaves_the_updates_of_pycrdt_as_they_are(edits):
+def test_the_updates_of_pycrdt_are_read_whole(edits):
     doc, updates = pycrdt.Doc(client_id=2), []
     text, shapes, xml = doc.get("t", type=pycrdt.Text), doc.get("m", type=pycrdt.Map), doc.get("x", type=pycrdt.XmlFragment)
     subscription = doc.observe(lambda event: updates.append(event.update))
@@ -525,7 +692,7 @@ def test_the_mender_leaves_the_updates_of_pycrdt_as_they_are(edits):
         shapes[word] = pycrdt.Array([value, word.encode(), pycrdt.Text(word)])
         xml.children.append(pycrdt.XmlElement("p", {"k": word}))
     doc.unobserve(subscription)
-    mender = mender_with_a_cut()
     for update in *updates, doc.get_update():
-        assert not mender.learn([update])
-        assert mender.mend(update) == _Scan(update).mended == update  # the scan raises if it has misread them
+        scan = Scan(update, masks=True)
+        assert scan.at == len(update)
+        assert Scan(update, masks=False).mended == unmasked(scan.mended) == update

@@ -95,6 +95,20 @@ test("two pages end with the same formatted text through a partition and a kill"
     }
 })
 
+test("an editor gets the values that another has written, and gives up after a refusal", async (t) => {
+    const server = await serverOf(t), {doc} = typistAt(t, server, "values")
+    const values = {big: 123n, zero: -0, nested: {list: [1n, undefined]}}, embed = {width: 0.9999999999999999}
+    for (const [key, value] of Object.entries(values)) doc.getMap().set(key, value)
+    doc.getText("t").insertEmbed(0, embed)
+    const other = typistAt(t, server, "values").doc
+    await eventually(() => assert.deepEqual(other.getText("t").toDelta(), [{insert: embed}]))
+    assert.deepEqual(other.getMap().toJSON(), values)
+
+    const {provider} = typistAt(t, server, "not allowed!")
+    const {code} = await new Promise((resolve) => provider.on("closed", resolve))
+    assert.deepEqual([code, provider.shouldConnect], [4403, false])
+})
+
 test("twenty typists at two nodes end equal", async (t) => {
     const first = await serverOf(t), servers = [first, await serverOf(t, first)], delays = []
     const typists = Array.from({length: 20}, (_, k) => typistAt(t, servers[k % 2], "busy")), sent = new Map()
