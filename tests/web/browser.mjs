@@ -81,6 +81,12 @@ class Page {
         return eventually(async () => assert.deepEqual(await this.run(expression), expected), seconds)
     }
 
+    async reload() {
+        await this.run("window.isOld = true")
+        await this.call("Page.reload")
+        await this.shows("!window.isOld && document.readyState", "complete")
+    }
+
     /** Connects the field `id` to a text. The page then has `gateway`, `errors`, `textStatus` and `stopEditing`. */
     async edit(target, field = "body", id = "area") {
         await this.run(`window.gateway ??= new dunlin.Gateway(), window.errors = []

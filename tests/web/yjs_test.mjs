@@ -104,9 +104,43 @@ test("an editor gets the values that another has written, and gives up after a r
     await eventually(() => assert.deepEqual(other.getText("t").toDelta(), [{insert: embed}]))
     assert.deepEqual(other.getMap().toJSON(), values)
 
-    const {provider} = typistAt(t, server, "not allowed!")
+    const {provider} = typistAt(t, server, "n".repeat(300))
     const {code} = await new Promise((resolve) => provider.on("closed", resolve))
     assert.deepEqual([code, provider.shouldConnect], [4403, false])
+})
+
+test("the address chooses the document, and no text is lost in silence", async (t) => {
+    const server = await serverOf(t), page = await new Browser(t).open(t, server.url)
+    const text = "view.state.doc.textContent"
+    const go = (name) => page.run(`new Promise((done) => (onhashchange = () => done(), location.hash = "${name}"))`)
+    const asksBeforeClosing = "!dispatchEvent(new Event('beforeunload', {cancelable: true}))"
+    async function write(name) {
+        await go(name)
+        await page.shows(`view.editable && provider.synced && ${text}`, "")
+        await page.run("view.focus()")
+        await page.type(`in ${name}`)
+        await page.shows(text, `in ${name}`)
+    }
+    const names = ["welcome", "private", "my_notes", "private?2", "a/../private", "café 100%"]
+    for (const name of names) await write(name)
+    await go("n".repeat(300))
+    await page.shows("[view.editable, state.textContent.includes('refuses')]", [false, true])
+
+    await write("offline")
+    await page.shows(asksBeforeClosing, false)
+    await server.kill()
+    await page.shows("state.textContent.startsWith('Not connected')", true)
+    await page.type("!")
+    await go("private")
+    await page.shows(asksBeforeClosing, true)
+    await server.start()
+    await page.shows(asksBeforeClosing, false)
+
+    await page.reload()
+    for (const name of [...names, "offline"]) {
+        await go(name)
+        await page.shows(text, `in ${name}${name === "offline" ? "!" : ""}`)
+    }
 })
 
 test("twenty typists at two nodes end equal", async (t) => {

@@ -12,9 +12,9 @@ node = dunlin.Node()
 app = FastAPI(lifespan=node.lifespan)
 
 
-def authorize(_scope: Any, name: str) -> Literal["write"] | None:
-    """A real application reads its session cookie from the scope."""
-    return "write" if name.replace("-", "").isalnum() else None
+def authorize(_scope: Any, _name: str) -> Literal["write"] | None:
+    """A real application reads its session cookie from the scope, and decides by the name of the document."""
+    return "write"
 
 
 app.mount("/yjs", dunlin.yjs.Endpoint(node, authorize=authorize))
