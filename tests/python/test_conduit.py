@@ -28,6 +28,10 @@ async def audit():
     async def every(cls):
         return {key: dunlin.plain(o, secrets=True) for key, o in (await node.aload(cls, await node.all(cls).akeys(limit=10**5))).items()}
     return {"users": await every(User), "articles": await every(Article), "comments": await every(Comment)}
+
+@app.delete("/audit/{username}")
+async def erase(username: str):
+    await node.aerase(await node.aget(User, username=username))
 '''
 
 
@@ -171,6 +175,22 @@ def follow_the_specification(servers):
     assert ada.expect(200, "GET", "/articles/bye/comments") == []
 
 
+def erase_a_user(servers):
+    stays, goes = Client(servers).sign_up("stays"), Client(servers).sign_up("goes")
+    stays.expect(201, "POST", "/articles", article=post("Kept"))
+    goes.headers["Cookie"] = stays.headers.get("Cookie", "")
+    goes.expect(201, "POST", "/articles", article=post("Gone", "lost"))
+    goes.expect(200, "POST", "/articles/kept/favorite")
+    for name, client in [("goes", goes), ("stays", stays)]:
+        client.expect(200, "POST", "/articles/kept/comments", comment={"body": name})
+    assert stays.ask("DELETE", "/audit/goes")[0] == 200
+    assert [one["body"] for one in stays.expect(200, "GET", "/articles/kept/comments")] == ["stays"]
+    goes.headers["Cookie"] = stays.headers.get("Cookie", "")
+    goes.expect(401, "GET", "/user")
+    eventually(lambda: stays.slugs("?tag=lost") == ([], 0))
+    eventually(lambda: stays.expect(200, "GET", "/articles/kept")["favoritesCount"] == 0)
+
+
 def race(client, chance, is_over, statuses, accounts):
     """All racers write the same few names, and as the same author."""
     while not is_over():
@@ -199,6 +219,7 @@ def race(client, chance, is_over, statuses, accounts):
 
 def test_it_follows_the_specification_and_survives_races_and_kills(servers):
     follow_the_specification(servers)
+    erase_a_user(servers)
     author = Client(servers).sign_up("author")
     statuses, accounts, ended = [], [], []
     with ThreadPoolExecutor(6) as pool:

@@ -109,7 +109,10 @@ async def visitor(authorization: Annotated[str, Header()] = "") -> User | None:
         return None
     if not (key := accounts.user_in(authorization.rpartition(" ")[2])):
         raise HTTPException(401)
-    return await node.aget(User, key)
+    try:
+        return await node.aget(User, key)
+    except dunlin.NotFound:  # the user was erased
+        raise HTTPException(401) from None
 
 
 Visitor = Annotated[User | None, Depends(visitor)]
@@ -304,8 +307,8 @@ async def tags() -> Json:
 @api.get("/articles/{slug}/comments")
 async def comments(me: Visitor, found: Found) -> Json:
     page = await node.all(Comment).where(article=found).order_by(Comment.created).limit(1000).apage()
-    authors = await node.aload(c.author for c in page)
-    return {"comments": [comment_json(c, authors[c.author], me) for c in page]}
+    authors = await node.aload(c.author for c in page)  # a cascade erases the comments shortly after their author
+    return {"comments": [comment_json(c, authors[c.author], me) for c in page if c.author in authors]}
 
 
 @api.post("/articles/{slug}/comments")

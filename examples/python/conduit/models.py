@@ -24,12 +24,12 @@ class User(dunlin.Object, columns=["email", "bio", "following"]):
 
 class Article(dunlin.Object, label="title", columns=["author", "tags", "created"]):
     slug: Unique[str]
-    author: Ref[User]
+    author: Ref[User] = dunlin.field(cascade=True)
     title: str
     description: str
     body: str
     tags: Indexed[dunlin.Set[str]]
-    fans: Indexed[dunlin.Set[Ref[User]]]
+    fans: dunlin.Set[Ref[User]] = dunlin.field(set_none=True)
     created: Indexed[datetime] = dunlin.field(default_factory=now)
     updated: datetime = dunlin.field(default_factory=now)
 
@@ -43,6 +43,6 @@ class Article(dunlin.Object, label="title", columns=["author", "tags", "created"
 
 class Comment(dunlin.Object, label="body", columns=["article", "author", "created"]):
     article: Ref[Article] = dunlin.field(cascade=True)
-    author: Ref[User]
+    author: Ref[User] = dunlin.field(cascade=True)
     body: str
     created: Indexed[datetime] = dunlin.field(default_factory=now)
