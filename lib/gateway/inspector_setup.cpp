@@ -34,9 +34,15 @@ bool has_parts_without_rules(field_description const& said) {
     return has_parts && !said.is_plain() && !said.has_rules() && said.default_json.empty();
 }
 
+json::object uniqueness_json(field_rules const& rules) {
+    json::array partners;
+    for (auto const& name : rules.partners) partners.emplace_back(json_name(name));
+    return {{"ignores_case", rules.ignores_case}, {"partners", std::move(partners)}};
+}
+
 /// What the page must know of all types at once, or cannot learn from `?fields`.
 struct field_facts {
-    json::object references, searchable, descriptions;
+    json::object references, searchable, descriptions, unique;
 
     void add_reference(served_reference const& one, on_erase rule) {
         object_in(references, one.type)[json_name(one.field)] = {{"type", json_name(one.target)},
@@ -57,6 +63,8 @@ struct field_facts {
                 add_described(type.name(), m.name, *m.description);
             if (m.description && has_parts_without_rules(*m.description))
                 object_in(descriptions, type.name())[json_name(m.name)] = m.description->text();
+            if (m.rules && m.rules->has_computed_name())
+                object_in(unique, type.name())[json_name(m.name)] = uniqueness_json(*m.rules);
             if (m.rules && m.rules->is_searchable) with_words.emplace_back(json_name(m.name));
         }
         if (!with_words.empty()) searchable[json_name(type.name())] = std::move(with_words);
@@ -172,6 +180,7 @@ std::string setup_json(node_body& node, std::deque<served_index> const& indexes,
                                   {"references", std::move(facts.references)},
                                   {"searchable", std::move(facts.searchable)},
                                   {"descriptions", std::move(facts.descriptions)},
+                                  {"unique", std::move(facts.unique)},
                                   {"views", std::move(of_views)},
                                   {"sharded", std::move(sharded)},
                                   {"jobs", serves_jobs}});

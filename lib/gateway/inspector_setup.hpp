@@ -4,7 +4,8 @@
 //   GET /inspector/setup     {"indexes":{"post":[["author"],["author","likes"]]},"sharded":{"devices":["device"]},
 //                             "references":{"post":{"author":{"type":"user","on_erase":"cascade"}}},"jobs":true,
 //                             "searchable":{"post":["body"]},"views":{"post":{"label":"title","columns":["likes"]}},
-//                             "descriptions":{"post":{"place":"struct<x int, y int>"}}}
+//                             "descriptions":{"post":{"place":"struct<x int, y int>"}},
+//                             "unique":{"post":{"slug":{"ignores_case":true,"partners":["author"]}}}}
 //   GET /inspector/rights    takes wishes, and answers with those that this client may have: {"allowed":["erase"]}
 //                            ?space=main&type=post&key=17&erase&change.likes=add    or    ?queue=mail&retry&cancel
 //

@@ -82,8 +82,9 @@ class _Answer(NamedTuple):
         return [*(content if self.status != HTTPStatus.NO_CONTENT else []), *safe, *self.more]
 
 
-def _problem(status: int, detail: str) -> _Answer:
-    return _Answer(status, "application/problem+json", [], json.dumps({"status": status, "detail": detail}).encode())
+def _problem(status: int, detail: str, **more: str) -> _Answer:
+    body = json.dumps({"status": status, "detail": detail, **more})
+    return _Answer(status, "application/problem+json", [], body.encode())
 
 
 def _json(value: object) -> _Answer:
@@ -131,6 +132,10 @@ def _describe(cls: type[Object], setup: dict[str, Any]) -> None:
     for name, form in cls._forms.items():
         if form.codec and "struct<" in form.codec.name:
             setup["descriptions"].setdefault(cls._name, {})[_stored_name(cls, name)] = form.codec.name
+        if (declared := cls._dunlin_declared[name]).ignore_case or declared.unique_with:
+            partners = [_stored_name(cls, one) for one in declared.unique_with]
+            uniqueness = {"ignores_case": declared.ignore_case, "partners": partners}
+            setup["unique"].setdefault(cls._name, {})[_stored_name(cls, name)] = uniqueness
         if isinstance(codec := _codec_of(form), Reference):
             with contextlib.suppress(TypeError):  # its class is not defined yet
                 [rule] = cls._dunlin_declared[name].on_erase() or ["nothing"]
@@ -227,7 +232,8 @@ def _values_in(cls: type[Object], body: bytes) -> Iterator[tuple[str, Codec, obj
 
 
 def _refusal_of_program(cls: type[Object], body: bytes) -> _Answer | None:
-    """Only Python can run the validators of dataclasses and of pydantic."""
+    """Only Python can run the validators of dataclasses and of pydantic. The answer has a line for each wrong field."""
+    lines: dict[str, str] = {}
     for name, codec, value in _values_in(cls, body):
         native = _native.value_of_json(codec.name, json.dumps(value))
         try:
@@ -236,8 +242,8 @@ def _refusal_of_program(cls: type[Object], body: bytes) -> _Answer | None:
                     codec.from_native(native)
         except Exception as problem:  # noqa: BLE001
             why = "(secret): the program refuses it" if cls._forms[name].has_secret else f"{json.dumps(value):.100}: {problem}"
-            return _problem(422, f"{cls.__name__}.{name} = {why}")
-    return None
+            lines.setdefault(name, f"{cls._name}.{_stored_name(cls, name)} = {' '.join(why.splitlines())}")
+    return _problem(422, "\n".join(lines.values())) if lines else None
 
 
 class _Inspector:
@@ -267,7 +273,7 @@ class _Inspector:
         except TimeoutError:
             return _problem(504, "The node has not answered in time. A change may have been made.")
         except Error as failure:
-            return _problem(503, str(failure))
+            return _problem(503, str(failure), code=f"dunlin.{failure.code}")  # the page waits only for some codes
 
     def _answer_file(self, request: _Request, name: str) -> Steps[_Answer]:
         if request.method not in ("GET", "HEAD") or not re.fullmatch(r"([a-z_]+\.(js|css))?", name):

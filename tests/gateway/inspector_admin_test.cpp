@@ -54,7 +54,7 @@ TEST(inspector_admin, names_indexes_and_references) {
     g.run(fill(g));
     EXPECT_EQ(g.get("/inspector/setup").json(), json::parse(R"({"indexes":{"post":[["likes"]]},"sharded":{},
         "references":{"post":{"by":{"type":"author","on_erase":"nothing"}}},"jobs":false,"searchable":{},
-        "descriptions":{},"views":{"post":{"label":"title","columns":["likes","by"]}}})"));
+        "descriptions":{},"unique":{},"views":{"post":{"label":"title","columns":["likes","by"]}}})"));
 }
 
 struct login {

@@ -15,6 +15,7 @@ MARKUP = '<img src=x onerror="throw 1">/ü?#%'
 node = dunlin.Node(data=os.environ.get("DUNLIN_DATA", ":memory:"))
 side = node.space("side")
 mail = node.queue("mail")
+meters = None if os.environ.get("WITHOUT_SHARDS") else node.sharded("meters", shards=4, copies=1)
 
 
 class Stage(enum.Enum):
@@ -45,7 +46,7 @@ class Tallied(dunlin.Object):
     points: dunlin.Indexed[int]
 
 
-class Meter(dunlin.Object, sharded=node.sharded("meters", shards=4, copies=1)):
+class Meter(dunlin.Object, sharded=meters):
     number: dunlin.Unique[int]
     owner: dunlin.Ref[Editor]
 
@@ -129,6 +130,39 @@ class Unwritten(dunlin.Object):
     text: str = "first"
 
 
+@dataclasses.dataclass(frozen=True)
+class Alcove:
+    width: int
+
+    def __post_init__(self):
+        if self.width <= 0:
+            raise ValueError("a width\nmust be positive")
+
+
+class Joiner(dunlin.Object):
+    name: dunlin.Unique[str]
+    email: dunlin.Unique[str] = dunlin.field(ignore_case=True)
+    age: int = dunlin.field(min=18, max=150)
+    motto: str = dunlin.field(max_length=5)
+    floor: int
+    desk: int = dunlin.field(unique_with="floor")
+    house: Alcove | None = dunlin.field(stored_as="home")
+    office: Alcove | None
+
+
+class Jotting(dunlin.Object):
+    title: str
+    note: str
+    by: dunlin.Ref[Joiner]
+    at: dunlin.Indexed[datetime]
+    read: datetime | None
+    alarms: dunlin.Set[datetime]
+
+
+class Chit(dunlin.Object):
+    number: dunlin.Indexed[int]
+
+
 @mail.work(attempts=1)
 def send(job):
     if not dunlin.exists(node.open(Tallied, "mail works")):
@@ -169,6 +203,27 @@ def fill_for_browser():
     box = node.create(Strongbox, "a", notes="a\r\nb\nc\rd", opened=repeated, record=5, drawers={"top": {"code": "1"}})
     box.turns += 2**60 + 1
     node.create(Strongbox, "b", guards=["a", "b", "c"]).turns += 10
+    ada = node.create(Joiner, "1", name="ada", email="ada@example.org", age=36, floor=1, desk=7)
+    node.create(Joiner, "2", name="bob", email="bob@example.org", age=40, floor=1, desk=8)
+    at, read = repeated + timedelta(seconds=5.25), full.visit.at
+    node.create(Jotting, "early", title="Dragons", by=ada, at=at - timedelta(hours=1), read=read, alarms={read})
+    read += timedelta(seconds=0.5)
+    node.create(Jotting, "late", title="Bees", by=ada, at=at - timedelta(minutes=45), read=read)
+    node.create(Jotting, "twice", title="Owls", by=ada, at=at)
+    for number in range(120):
+        node.open(Chit, f"{number:03}").number = number
+
+
+def types_for_serve():
+    """The classes of this file, as `dunlin serve --types` takes them."""
+    def fields_of(cls):
+        rules = {"erase_wins": cls._dunlin_erase_wins, "transactional": cls._dunlin_transactional}
+        rules["key<int>"] = cls._dunlin_key_type is int
+        whole = {f"rule{n}": word for n, word in enumerate(rules) if rules[word]}
+        return {name: form.declaration() for name, form in cls._forms.items()} | whole
+
+    classes = [one for one in globals().values() if isinstance(one, type) and issubclass(one, dunlin.Object)]
+    return {cls.__name__: fields_of(cls) for cls in classes}
 
 
 def right_in(cookies):
@@ -185,6 +240,7 @@ def asgi():
     app = FastAPI(lifespan=node.lifespan)
     app.mount("/staff/data", dunlin.AsgiInspector(node, access))
     app.get("/fill")(fill_for_browser)
+    app.get("/types")(types_for_serve)
     return app
 
 

@@ -50,6 +50,8 @@ export class Relay {
     isDown = false
     answersToLose = 0 // of the next changes; this needs plain HTTP
     #pairs = new Set()
+    /** @type {(() => void)[] | null} */
+    #held = null
 
     static async start(t, target) {
         const relay = Object.assign(new Relay(), {target})
@@ -72,17 +74,29 @@ export class Relay {
         for (const pair of this.#pairs) pair.isFrozen = true
     }
 
+    /** Like a stopped process: connections are accepted, and their bytes wait until resume(). */
+    pause() {
+        this.#held = []
+    }
+
+    resume() {
+        const held = this.#held
+        this.#held = null
+        for (const step of held) step()
+    }
+
     #accept(client) {
         if (this.isDown) return client.destroy()
         const server = net.connect({...this.target, noDelay: true})
         const pair = {end: () => [client, server].forEach((socket) => socket.destroy())}
         this.#pairs.add(pair)
-        client.on("data", (bytes) => {
+        const inTurn = (step) => (bytes) => (this.#held ? this.#held.push(() => step(bytes)) : step(bytes))
+        client.on("data", inTurn((bytes) => {
             if (this.answersToLose && bytes.includes("PATCH /")) pair.losesAnswer = this.answersToLose-- > 0
             if (!pair.isFrozen) server.write(bytes)
-        })
-        server.on("data", (bytes) => (pair.losesAnswer ? pair.end() : pair.isFrozen || client.write(bytes)))
-        server.on("error", () => {}).on("close", () => pair.isFrozen || client.end())
+        }))
+        server.on("data", inTurn((bytes) => (pair.losesAnswer ? pair.end() : pair.isFrozen || client.write(bytes))))
+        server.on("error", () => {}).on("close", inTurn(() => pair.isFrozen || client.end()))
         client.on("error", () => {}).on("close", () => {
             this.#pairs.delete(pair)
             server.destroy()

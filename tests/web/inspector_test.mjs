@@ -1,18 +1,9 @@
-// The inspector in Chromium, mounted in the application tests/python/inspected.py at INSPECTOR_URL.
-// tests/python/hosts/test_inspector_page.py starts both. Set SCREENSHOTS=FOLDER to save pictures.
+// The inspector in Chromium: its views, and each kind of field. inspector_cases.mjs says where it runs.
 import assert from "node:assert/strict"
-import {test} from "node:test"
-import {Browser} from "./browser.mjs"
-import {all, named, userOf} from "./inspector_user.mjs"
+import {as, changeElsewhere, isMounted, meters, mountedAs, runCases} from "./inspector_cases.mjs"
+import {all, named} from "./inspector_user.mjs"
 
-const url = process.env.INSPECTOR_URL, markup = '<img src=x onerror="throw 1">/ü?#%'
-const cases = []
-const as = (right, name, view, run) => cases.push({right, name, view, run})
-
-/** Changes an object as another user would. */
-const changeElsewhere = (path, operation) => fetch(`${url}?target=${encodeURIComponent(path)}`, {
-    method: "PATCH", body: JSON.stringify(operation), headers: {cookie: "right=write", origin: new URL(url).origin},
-}).then((answer) => assert.equal(answer.status, 200))
+const markup = '<img src=x onerror="throw 1">/ü?#%'
 
 as("read", "the first page tells the health", "", async (user) => {
     await user.reads("Both nodes are connected and up to date.")
@@ -46,7 +37,7 @@ as("read", "named and sharded spaces are sorted too", "objects/side/Tallied?orde
     await user.sees(".objects tbody tr:first-child a", "069")
     await user.press("Next page")
     await user.reads("Objects 101 to 120")
-    await user.go("objects/meters/Meter?order=number&descending")
+    await user.go(`objects/${meters}/Meter?order=number&descending`)
     await user.seesKeys("b", "a", "c")
     await user.press("bob@example.org")
     await user.sees("pre", "bob@example.org")
@@ -89,7 +80,7 @@ as("write", "each kind of field is edited, and numbers stay exact", "object/main
     await user.seesValue("votes", "a/b: 4")
 })
 
-as("write", "an edit survives a change, and an ended log-in", "object/main/Essay/b", async (user) => {
+mountedAs("write", "an edit survives a change, and an ended log-in", "object/main/Essay/b", async (user) => {
     await user.press("Edit title")
     await user.page.run("document.activeElement.select()")
     await user.page.type("<b>mine")
@@ -109,7 +100,7 @@ as("write", "a unique value stays unique", "object/main/Editor/bob", async (user
     await user.page.shows("document.querySelector('.editor .error').textContent !== ''", true)
     await user.picture("taken")
     await user.seesValue("email", "bob@example.org")
-    await user.go("object/meters/Meter/b")
+    await user.go(`object/${meters}/Meter/b`)
     await user.edit("number", "17")
     await user.seesValue("number", "17")
 })
@@ -145,7 +136,7 @@ as("read", "a search finds words and keys, but no secrets", "objects/main/Specim
     await user.press("price")
     await user.seesKeys("2", "1")
     await user.page.shows("document.querySelector('#key').value", "o")
-    await user.go("objects/meters/Meter/b?order=number")
+    await user.go(`objects/${meters}/Meter/b?order=number`)
     await user.seesKeys("b")
 })
 
@@ -190,7 +181,8 @@ as("write", "an object is created with a value of each type", "objects/main/Spec
     }
     await user.press("Save")
     await user.seesValues({...same, born: "Jan 31, 1960", shift: "1 h 30 min", price: "3.00", raw: "0a ff (2 B)",
-        active: "no", holidays: "Dec 24, 2030", readers: "bob@example.org", made: "Feb 29, 2020", pin: "(secret)"})
+        active: "no", holidays: "Dec 24, 2030", readers: "bob@example.org", pin: "(secret)"})
+    await user.seesValue("made", isMounted ? "Feb 29, 2020" : "Jan 1, 1970 (default)") // only Python has its factory
     await user.reads("Jan 1, 2200, 10:00:00")
 })
 
@@ -212,7 +204,7 @@ as("write", "a time that was never written shows what the program reads", "add/m
 
 as("write", "a class gets its first object", "objects/main/Essay", async (user) => {
     for (const text of ["Unwritten", "Add Unwritten", "Save"]) await user.press(text)
-    await user.seesValue("text", "first")
+    await user.seesValue("text", isMounted ? "first" : "first (default)")
     await user.go("add/main/Tallied")
     await user.press("Save")
     await user.reads("0 (default)") // a created object exists even without a value
@@ -223,7 +215,7 @@ as("write", "a sharded child is added at its parent, and erased", "object/main/E
     await user.fill({number: "40", Key: "new"})
     await user.press("Save")
     await user.seesValues({number: "40", owner: "bob@example.org"})
-    for (const text of ["meters / Meter", "Select new", "Select a", "Erase 2 selected", "Yes, erase them"])
+    for (const text of [`${meters} / Meter`, "Select new", "Select a", "Erase 2 selected", "Yes, erase them"])
         await user.press(text)
     await user.seesKeys("b", "c")
 })
@@ -292,7 +284,8 @@ as("write", "an empty input keeps the secret of an element", "object/main/Strong
     assert.deepEqual(await user.page.run("sent"), [])
 })
 
-as("write", "a lost response leads to no second object", "add/main/Unwritten", async (user) => {
+// At a gateway, the client repeats a change whose response is lost.
+mountedAs("write", "a lost response leads to no second object", "add/main/Unwritten", async (user) => {
     await user.replaceResponses(`init.method === "PATCH" && response.ok ? Response.json({}, {status: 504}) : response`)
     await user.press("Save")
     await user.reads("The change may have been made.")
@@ -300,7 +293,7 @@ as("write", "a lost response leads to no second object", "add/main/Unwritten", a
     await user.reads("Your earlier attempt has created the object")
 })
 
-as("write", "a form asks once before it adds to a changed counter", "change/main/Strongbox/b", async (user) => {
+mountedAs("write", "a form asks once before it adds to a changed counter", "change/main/Strongbox/b", async (user) => {
     await user.fill({turns: "15"})
     await user.replaceResponses(`init.body && !window.lost ? window.lost = Response.json({}, {status: 504}) : response`)
     await user.press("Save")
@@ -326,7 +319,7 @@ as("write", "a position that has got another element is refused", "object/main/S
 })
 
 as("write", "a preview goes on below children that it cannot list", "object/main/Essay/a", async (user) => {
-    await user.replaceResponses("/Critique%3Ffilter/.test(target) ? Response.json({}, {status: 403}) : response")
+    await user.replaceResponses("/Critique(%3F|.)filter/.test(target) ? Response.json({}, {status: 403}) : response")
     await user.press("Erase")
     await user.sees("dialog h3",
         "Erased too: an unknown number of Critique (by on)", "Erased too: an unknown number of Docket (by on)")
@@ -351,20 +344,4 @@ as("write", "a failed job runs again", "jobs", async (user) => {
     await user.seesValue("points", "1")
 })
 
-test("mounted in Python", async (whole) => {
-    const browser = new Browser(whole)
-    for (const {right, name, view, run} of cases)
-        await whole.test(name, async (t) => {
-            await browser.call("Storage.setCookies", {cookies: [{name: "right", value: right, url, path: "/"}]})
-            const page = await browser.open(t, `${url}#/jobs`), user = userOf(page)
-            await page.call("Emulation.setTimezoneOverride", {timezoneId: "America/Los_Angeles"})
-            await page.call("Emulation.setLocaleOverride", {locale: "en-US"})
-            await user.go(view)
-            const size = {width: 1280, height: 860, deviceScaleFactor: 1, mobile: false}
-            await page.call("Emulation.setDeviceMetricsOverride", size)
-            await run(user).catch(async (error) => {
-                throw new Error(`${error.message}\n${await page.run("document.body.innerText")}`, {cause: error})
-            })
-            await user.sees("img")
-        })
-})
+runCases("views and fields")

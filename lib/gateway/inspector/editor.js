@@ -18,6 +18,7 @@ import {labelled, valueInput} from "./inputs.js"
  */
 
 const depthMost = 4
+const outdatedText = "This field has changed since you began. Its present value is above."
 const position = {ask: "Position, from 0", type: {name: "unsigned"}}
 
 /** @type {(label: string, op: string, takes?: Logical, noun?: string) => Action} */
@@ -69,8 +70,13 @@ export function actionsOf(structs, field, depth = 0) {
     ]
 }
 
+/** @type {(field: Field, value: unknown) => unknown[]} The operation that gives a field a value that it has shown. */
+export const restoring = ({name, kind, value: type}, value) =>
+    (value === null && kind[0] === "R" && !type.isOptional ? ["reset", [name]] : ["set", [name], value])
+
 /**
- * Returns the inputs of an action. Their operation() is null if the user has changed none of them.
+ * Returns the inputs of an action. Their operation() is null if the user has changed none of them, unless they show a
+ * value that the field has lost meanwhile.
  * @param {{model: Model, field: Field, present: unknown}} edited
  * @param {Action} chosen
  */
@@ -82,8 +88,9 @@ function inputsOf({model, field, present}, {op, steps, takes, noun = "", startsE
     const isFilled = op === "set" && !steps.length && !startsEmpty && !isHidden
     const options = {isSecret: isHidden, isOneLine: field === model.label}
     const value = takes && valueInput(model, takes, isFilled ? present : undefined, options)
-    function operation() {
+    function operation(isOutdated) {
         const all = [...asked, value].filter(Boolean)
+        if (isOutdated && isFilled && value && !value.isChanged()) return restoring(field, present)
         if (all.length && !all.some((input) => input.isChanged())) return null
         if (isHidden && op === "set" && value && !value.isChanged()) return null
         const path = [field.name, ...steps.map((step, n) => (asked[n] ? asked[n].read() : step))]
@@ -116,7 +123,7 @@ export function editor(edited, save, close) {
     const choice = el("select", {"aria-label": "Change"}, actions.map(({label}) => el("option", {}, label)))
     const place = el("div"), note = el("p", {class: "warning", role: "status"})
     const problem = el("p", {class: "error", role: "alert"}), saving = el("button", {class: "main"}, "Save")
-    let inputs, seen = present, hasAsked = false
+    let inputs, seen = present, hasAsked = false, isOutdated = false
     choice.hidden = actions.length === 1 && actions[0].op === "set"
     choice.onchange = () => {
         inputs = inputsOf(edited, actions[choice.selectedIndex])
@@ -125,7 +132,7 @@ export function editor(edited, save, close) {
     choice.onchange()
     async function refuseOtherElement(operation) {
         const meant = addressedIn(seen, operation)
-        seen = (await model.get(pathOf(key)))[field.name]
+        seen = (await model.hasty().get(pathOf(key)))[field.name]
         // An element with fields may change all the time, so the page asks only once for it.
         hasAsked = addressedIn(seen, operation) !== meant && !(hasAsked && elementOf(field))
         if (hasAsked)
@@ -136,7 +143,7 @@ export function editor(edited, save, close) {
         saving.disabled = true
         setText(problem, "")
         try {
-            const operation = inputs.operation()
+            const operation = inputs.operation(isOutdated)
             if (operation && inputs.hasPosition) await refuseOtherElement(operation)
             if (operation) await save(operation)
             close()
@@ -148,7 +155,9 @@ export function editor(edited, save, close) {
     const events = {onsubmit: submit, onkeydown: (event) => event.key === "Escape" && close()}
     const form = el("form", {class: "editor", "aria-label": `Change ${field.name}`, ...events},
         choice, place, note, problem, el("div", {}, saving, " ", button("Cancel", close)))
-    const first = toJson(present), changed = "This field has changed since you began. Its present value is above."
-    form.show = (value) => setText(note, saving.disabled || toJson(value) === first ? "" : changed)
+    form.show = (value) => {
+        isOutdated = toJson(value) !== toJson(present)
+        setText(note, isOutdated && !saving.disabled ? outdatedText : "")
+    }
     return form
 }

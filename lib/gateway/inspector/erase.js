@@ -87,10 +87,14 @@ async function eraseAll(model, left, isWanted) {
     if (left.size) throw new Error(`Erased ${wanted - left.size} of ${wanted}. ${refusal}`)
 }
 
-/** @type {(model: Model, keys: string[], done: () => void) => void} */
-export function askToErase(model, keys, done) {
+/**
+ * @param {Model} model
+ * @param {string[]} keys
+ * @param {{erased: () => void, tried?: () => void}} events `tried` also follows an erase that was refused or cancelled.
+ */
+export function askToErase(model, keys, {erased, tried}) {
     const preview = el("div", {role: "status"}, "Looking for related objects…"), order = Object.keys(headings)
-    const isAllowed = effectsOf(model, keys).then((effects) => {
+    const isAllowed = effectsOf(model.hasty(), keys).then((effects) => {
         effects.sort((a, b) => order.indexOf(a.onErase) - order.indexOf(b.onErase))
         const isProtected = effects.some((effect) => effect.onErase === "protect" && effect.keys.size)
         const advice = isProtected ? "First change or erase the objects that prevent it." : "You cannot undo this."
@@ -100,5 +104,6 @@ export function askToErase(model, keys, done) {
     const [question, verb] = keys.length === 1 ? [`Erase this ${model.type}?`, "Yes, erase it"]
         : [`Erase ${keys.length} objects of the type ${model.type}?`, "Yes, erase them"]
     const left = new Set(keys), details = [someLinks(model, model.type, keys), preview]
-    confirmThen({question, verb, details, isAllowed}, (isWanted) => eraseAll(model, left, isWanted).then(done))
+    confirmThen({question, verb, details, isAllowed},
+        (isWanted) => eraseAll(model, left, isWanted).then(erased).finally(tried))
 }

@@ -1,9 +1,10 @@
 // Form: creates an object, or changes several of its fields at once. It sends only what the user has changed.
 import {el, setText} from "./dom.js"
-import {actionsOf, failureText} from "./editor.js"
+import {actionsOf, failureText, restoring} from "./editor.js"
 import {isSecret, isSet, typeText} from "./fields.js"
 import {pathOf, randomKey, toJson} from "./gateway.js"
 import {listedMost, valueInput} from "./inputs.js"
+import {findMistakes} from "./mistakes.js"
 import {Model} from "./model.js"
 import {isMounted} from "./mount.js"
 import {objectLink, readRights, tableLink} from "./setup.js"
@@ -12,8 +13,16 @@ import {valueText} from "./values.js"
 /** @import {Field} from "./fields.js" */
 /** @import {Input} from "./inputs.js" */
 /** @import {View} from "./main.js" */
-/** @typedef {{element: HTMLElement, operations: () => unknown[][] | null}} Row Null stands for a wrong input. */
+/**
+ * @typedef {object} Row
+ * @property {string} [name] Of its field.
+ * @property {HTMLElement} element
+ * @property {(problem: string) => void} mark
+ * @property {() => unknown[][]} operations Throws an error for the user if the input is wrong.
+ */
 /** @typedef {{value: any, note?: string, isNew?: boolean, isPreset?: boolean}} Start A note marks a default. */
+
+const statusesOfMistakes = [400, 404, 409, 422]
 
 /** @param {Model} model Gives a key as create() makes it: 16 digits, or a UUID of version 7. */
 export function newKey(model) {
@@ -47,17 +56,21 @@ function operationsFor(field, before, value) {
     ]
 }
 
-/** @type {(name: string, input: Input, hints: unknown[], problem?: HTMLElement) => HTMLElement} */
-function rowElement(name, {element, hint}, hints, problem) {
+/** @type {(name: string, input: Input, hints: unknown[]) => Pick<Row, "element" | "mark">} */
+function rowOf(name, {element, hint}, hints) {
     const control = element.querySelector("input, select, textarea") ?? element
+    const problem = el("p", {class: "error", role: "alert"})
     control.id = `input-${randomKey()}`
-    return el("div", {class: "row", "data-key": name}, el("label", {for: control.id}, name),
-        el("div", {}, element, el("small", {}, [...hints, hint].filter(Boolean).join(" · ")), problem))
+    return {
+        element: el("div", {class: "row", "data-key": name}, el("label", {for: control.id}, name),
+            el("div", {}, element, el("small", {}, [...hints, hint].filter(Boolean).join(" · ")), problem)),
+        mark: (text) => setText(problem, text),
+    }
 }
 
 /** @type {(model: Model, field: Field, start: Start) => Row} */
 function fieldRow(model, field, {value, note, isNew, isPreset}) {
-    const has = (rule) => field.rules.includes(rule), problem = el("p", {class: "error", role: "alert"})
+    const has = (rule) => field.rules.includes(rule)
     const isLeftEmpty = isSecret(field) || (isNew && !isPreset && (has("factory") || has("required")))
     const type = isSet(field) ? {name: "vector", inside: [field.value]}
         : field.kind[0] === "E" ? {...field.value, isOptional: true} : field.value
@@ -65,47 +78,61 @@ function fieldRow(model, field, {value, note, isNew, isPreset}) {
     const needsValue = ["required", "unique", "cascade"].some(has) && !has("factory") &&
         !field.value.isOptional && field.default === undefined
     const input = valueInput(model, type, isLeftEmpty ? undefined : value, options)
-    const element = rowElement(field.name, input, [
+    const row = rowOf(field.name, input, [
         typeText(field), (needsValue || has("required")) && "required", has("unique") && "unique",
         !isLeftEmpty && field.default !== undefined && `default: ${valueText(model, field, field.default)}`,
         isSecret(field) && (isNew ? "secret" : "secret: leave it empty to keep its value"),
         isNew && has("factory") &&
             (isMounted ? "filled in if left empty" : "the program's default_factory does not run"),
-    ], problem)
+    ])
     function operations() {
-        setText(problem, "")
-        try {
-            if (isNew && needsValue && !input.text()) throw new Error("This needs a value.")
-            if (!input.isChanged() && !isPreset) return []
-            return operationsFor(field, isNew || note ? null : value, input.read())
-        } catch (error) {
-            setText(problem, error.message)
-            return null
-        }
+        if (isNew && needsValue && !input.text()) throw new Error("This needs a value.")
+        return input.isChanged() || isPreset ? operationsFor(field, isNew || note ? null : value, input.read()) : []
     }
-    return {element, operations}
+    return {...row, name: field.name, operations}
+}
+
+/** @type {(row: Row) => unknown[][] | null} Null if its input is wrong, which the row then says. */
+function operationsOf(row) {
+    row.mark("")
+    try {
+        return row.operations()
+    } catch (error) {
+        row.mark(error.message)
+        return null
+    }
 }
 
 /**
  * @param {View} view
  * @param {Model} model
- * @param {{title: string, rows: Row[], back: string, others: Field[]}} parts
- * @param {(operations: unknown[][]) => Promise<string>} save Returns the key.
+ * @param {{title: string, rows: Row[], back: string, others: Field[], object: {key: string, state: object}}} parts
+ * @param {(operations: unknown[][]) => Promise<string | null>} save Returns the key, or null if it has marked a row.
  */
-function showForm({content, ended}, {space, type}, {title, rows, back, others}, save) {
+function showForm({content, ended}, model, {title, rows, back, others, object}, save) {
+    const {space, type} = model
     const problem = el("p", {class: "error", role: "alert"}), saving = el("button", {class: "main"}, "Save")
+    async function markMistakes(operations, refusal = "") {
+        const found = await findMistakes(model, object, operations, refusal)
+        const marked = rows.filter(({name}) => found.has(name))
+        for (const row of marked) row.mark(found.get(row.name))
+        const isExplained = !refusal || marked.some(({name}) => refusal.startsWith(found.get(name)))
+        setText(problem, isExplained ? "Nothing was saved. Correct the marked fields." : refusal)
+    }
     async function submit(event) {
         event.preventDefault()
-        const operations = rows.map((row) => row.operations())
-        if (operations.includes(null)) return setText(problem, "Nothing was saved. Correct the marked fields.")
+        const ofRows = rows.map(operationsOf), operations = ofRows.flatMap((some) => some ?? [])
         saving.disabled = true
+        setText(problem, "")
         try {
-            const key = await save(operations.flat())
-            if (!ended.aborted) location.hash = objectLink(space, type, key)
+            const key = ofRows.includes(null) ? null : await save(operations)
+            if (key !== null) return void (ended.aborted || (location.hash = objectLink(space, type, key)))
+            await markMistakes(operations)
         } catch (error) {
-            setText(problem, failureText(error))
-            saving.disabled = false
+            if (statusesOfMistakes.includes(error.status)) await markMistakes(operations, error.message)
+            else setText(problem, failureText(error))
         }
+        saving.disabled = false
     }
     const rest = `The page of the object has the other fields: ${others.map((field) => field.name).join(", ")}.`
     content.append(el("p", {}, el("a", {href: tableLink(space, type)}, `${space} / ${type}`)),
@@ -128,29 +155,34 @@ export async function createView(view, space, type) {
         return fieldRow(model, field, {value, isNew: true, isPreset: Boolean(preset)})
     })
     const keyInput = valueInput(model, {name: fields[0].key ?? "string"}, undefined, {isOneLine: true})
-    rows.push({element: rowElement("Key", keyInput, ["generated if left empty"]), operations: () => []})
-    const others = model.fields.filter((field) => !fields.includes(field))
-    showForm(view, model, {title: `Add ${type}`, rows, others, back: tableLink(space, type)}, async (operations) => {
-        const key = keyInput.isChanged() ? keyInput.read() : ownKey, path = model.path + pathOf(key)
+    const chosenKey = () => (keyInput.isChanged() ? keyInput.read() : ownKey)
+    const keyRow = {...rowOf("Key", keyInput, ["generated if left empty"]), operations: () => (chosenKey(), [])}
+    const others = model.fields.filter((field) => !fields.includes(field)), object = {key: ownKey, state: {}}
+    const parts = {title: `Add ${type}`, rows: [...rows, keyRow], others, back: tableLink(space, type), object}
+    showForm(view, model, parts, async (operations) => {
+        const key = chosenKey()
         try {
-            await model.gateway.change(path, operations, {headers: {"If-None-Match": "*"}})
+            await model.gateway.change(model.path + pathOf(key), operations, {headers: {"If-None-Match": "*"}})
+            return key
         } catch (cause) {
-            if (cause.status === 412 && key === ownKey)
+            if (cause.status !== 412) throw cause
+            if (key === ownKey)
                 throw new Error(`Your earlier attempt has created the object, with the key "${key}".`, {cause})
-            if (cause.status === 412) throw new Error(`The key "${key}" is taken. Choose another key.`, {cause})
-            throw cause
+            keyRow.mark(`The key "${key}" is taken. Choose another key.`)
+            return null
         }
-        return key
     })
 }
 
+/** @type {(one: object, other: object, name: string) => boolean} */
+const differ = (one, other, name) => toJson(one[name] ?? null) !== toJson(other[name] ?? null)
+
 /**
  * Returns "" if nobody has changed the fields of the operations. Adds the new values to `seen`.
- * @type {(model: Model, key: string, operations: any[][], seen: object) => Promise<string>}
+ * @type {(model: Model, operations: any[][], now: object, seen: object) => string}
  */
-async function questionOnUnseenValues(model, key, operations, seen) {
-    const now = await model.get(pathOf(key)).catch((error) => error.status === 404 ? seen : Promise.reject(error))
-    const changed = operations.filter(([, [name]]) => toJson(now[name] ?? null) !== toJson(seen[name] ?? null))
+function questionOnUnseenValues(model, operations, now, seen) {
+    const changed = operations.filter(([, [name]]) => differ(now, seen, name))
     if (!changed.length) return ""
     for (const [, [name]] of changed) seen[name] = now[name]
     const news = changed.map(([, [name]]) => `${name} to ${valueText(model, model.field(name), now[name])}`).join(", ")
@@ -166,14 +198,22 @@ export async function changeView(view, space, type, key) {
     const fields = formFields(model, rights).filter((field) =>
         !(isSet(field) && state[field.name]?.length > listedMost))
     if (!fields.length) throw new Error("You cannot change this object here.")
-    const rows = fields.map((field) => fieldRow(model, field, model.reading(key, state, field)))
-    const title = `Change ${model.labelOf(key, state)}`
+    const starts = new Map(fields.map((field) => [field.name, model.reading(key, state, field)]))
+    const rows = fields.map((field) => fieldRow(model, field, starts.get(field.name)))
+    const title = `Change ${model.labelOf(key, state)}`, back = objectLink(space, type, key)
     const others = model.fields.filter((field) => !fields.includes(field))
-    const seen = {...state}
+    const seen = {...state}, tried = new Set() // the fields that an earlier Save was to overwrite
     let hasAsked = false // only once for a counter, or a busy one could never be saved
-    showForm(view, model, {title, rows, others, back: objectLink(space, type, key)}, async (operations) => {
-        const checked = operations.filter(([op]) => op === "set" || (op === "add" && !hasAsked))
-        const question = checked.length ? await questionOnUnseenValues(model, key, checked, seen) : ""
+    const isChecked = ([op]) => op === "set" || op === "reset" || (op === "add" && !hasAsked)
+    const readNow = () =>
+        model.hasty().get(pathOf(key)).catch((error) => (error.status === 404 ? seen : Promise.reject(error)))
+    showForm(view, model, {title, rows, others, back, object: {key, state}}, async (edits) => {
+        for (const [op, [name]] of edits) if (op === "set" && !isSecret(model.field(name))) tried.add(name)
+        const now = tried.size || edits.some(isChecked) ? await readNow() : seen
+        // An input that is back at its first value is no edit, but the field may have another value by now.
+        const undone = [...tried].filter((name) => differ(now, state, name) && !edits.some(([, [its]]) => its === name))
+        const operations = [...edits, ...undone.map((name) => restoring(model.field(name), starts.get(name).value))]
+        const question = questionOnUnseenValues(model, operations.filter(isChecked), now, seen)
         hasAsked = question !== ""
         if (hasAsked) throw new Error(question)
         // Without the condition, a change would bring back an object that somebody has just erased.

@@ -3,6 +3,7 @@
 import {button, el} from "./dom.js"
 import {isProse} from "./fields.js"
 import {mayBeRounded, parseJson, toJson} from "./gateway.js"
+import {limitText} from "./mistakes.js"
 import {picker} from "./picker.js"
 import {durationOf, durationText, localTimeOf, msOf, msOfDate, nsInMs, onWallClock, storedDate} from "./times.js"
 import {hexOf, scalarText} from "./values.js"
@@ -20,10 +21,6 @@ import {hexOf, scalarText} from "./values.js"
 
 export const listedMost = 100 // elements that get an input each
 const rowsMost = 12
-const limitWords = {
-    min: "at least", max: "at most", above: "above", below: "below", min_length: "length at least",
-    max_length: "length at most", places: "decimal places:",
-}
 
 /** @param {string} text */
 function wholeNumberOf(text) {
@@ -219,8 +216,7 @@ export function valueInput(model, type, present, options = {}) {
         if (isProse(type) || ["vector", "bytes"].includes(type.name)) return control.read()
         throw new Error(`${type.member ?? "This"} needs a value.`)
     }
-    const limits = Object.entries(type.limits ?? {})
-        .map(([word, limit]) => `${limitWords[word]} ${/length|places/.test(word) ? limit : scalarText(type, limit)}`)
+    const limits = Object.keys(type.limits ?? {}).map((word) => limitText(type, word))
     const whole = options.isSecret && type.inside && "your input replaces all its parts"
     return {...control, isChanged, read, hint: [control.hint, whole, ...limits].filter(Boolean).join(", ")}
 }

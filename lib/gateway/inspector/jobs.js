@@ -63,7 +63,8 @@ function queueSection(queue, call) {
 }
 
 export async function jobsView({gateway, content, ended, fail, query}, onlyQueue) {
-    const state = el("p", {role: "status"}, "Loading"), sections = el("div"), done = el("p", {role: "status"})
+    const state = el("p", {class: "loading", role: "status"}, "Loading")
+    const sections = el("div"), done = el("p", {role: "status"})
     content.append(el("h1", {tabindex: -1}, "Failed jobs"), state, done, sections)
     if (!(await Setup.read(gateway)).servesJobs)
         return setText(state, "This gateway does not show jobs. Turn on its option jobs(), or --jobs of dunlin serve.")

@@ -1,7 +1,7 @@
 // Main: builds the frame of the page, and chooses the view by the URL fragment. #/ shows the node, #/objects/SPACE/TYPE
 // shows a table of objects, perhaps with /SEARCH and ?FILTERS, #/object/SPACE/TYPE/KEY shows one object,
 // #/add/SPACE/TYPE and #/change/SPACE/TYPE/KEY show forms, and #/jobs shows the failed jobs.
-import {el} from "./dom.js"
+import {el, setText} from "./dom.js"
 import {changeView, createView} from "./form.js"
 import {TokenNeeded, useToken} from "./gateway.js"
 import {jobsView} from "./jobs.js"
@@ -9,10 +9,11 @@ import {ownGateway} from "./mount.js"
 import {nodeView} from "./node.js"
 import {objectView} from "./object.js"
 import {listView} from "./objects.js"
+import {patientGateway} from "./outage.js"
 
 /**
  * @typedef {object} View What each view gets, before the names in its address.
- * @property {import("./gateway.js").Gateway} gateway
+ * @property {import("./outage.js").PatientGateway} gateway
  * @property {HTMLElement} content
  * @property {AbortSignal} ended
  * @property {(error: Error) => void} fail
@@ -41,8 +42,9 @@ export function start({gateway = ownGateway(), panel} = {}) {
         for (const link of links) link.removeAttribute("aria-current")
         links[view === nodeView ? 0 : view === jobsView ? 2 : 1].setAttribute("aria-current", "page")
         const stop = new AbortController()
-        const content = el("div")
-        main.replaceChildren(content)
+        const content = el("div"), outage = el("p", {class: "outage", role: "alert"})
+        const patient = patientGateway(gateway, stop.signal, (text) => setText(outage, text))
+        main.replaceChildren(outage, content)
         const fail = (error) => {
             if (stop.signal.aborted) return
             if (error instanceof TokenNeeded) main.replaceChildren(tokenForm(show))
@@ -50,7 +52,11 @@ export function start({gateway = ownGateway(), panel} = {}) {
         }
         end = () => stop.abort()
         document.title = "dunlin"
-        Promise.resolve(view({gateway, content, ended: stop.signal, fail, query}, ...rest)).catch(fail)
+        Promise.resolve(view({gateway: patient, content, ended: stop.signal, fail, query}, ...rest))
+            .catch((error) => {
+                content.querySelector(".loading")?.remove()
+                fail(error)
+            })
     }
 
     addEventListener("hashchange", () => {

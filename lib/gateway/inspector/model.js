@@ -4,11 +4,12 @@ import {el} from "./dom.js"
 import {isProse, isSecret, readField} from "./fields.js"
 import {pathOf, toJson} from "./gateway.js"
 import {batchesOf, Labels} from "./labels.js"
+import {isOutage} from "./outage.js"
 import {objectLink, Setup} from "./setup.js"
 import {shortKey, valueText} from "./values.js"
 
 /** @import {Field, Structs} from "./fields.js" */
-/** @import {Gateway} from "./gateway.js" */
+/** @import {PatientGateway as Gateway} from "./outage.js" */
 /** @typedef {Record<string, any>} State The JSON of an object. */
 /** @typedef {{gateway: Gateway, setup: Setup, ended: AbortSignal, models: Map<string, Promise<Model>>}} Catalog */
 
@@ -71,6 +72,12 @@ export class Model {
         return Object.assign(new Model(this.#catalog, this.space, this.type), this)
     }
 
+    /** A copy whose reads fail in an outage. A change that waited for them could come long after its click. */
+    hasty() {
+        const gateway = this.gateway.hasty, catalog = {...this.#catalog, gateway, models: new Map()}
+        return Object.assign(new Model(catalog, this.space, this.type), this, {gateway})
+    }
+
     /** Reads the fields. Another node can add one at any time. */
     async describe() {
         const {fields} = await this.get("?fields"), view = this.setup.viewOf(this.type)
@@ -101,7 +108,8 @@ export class Model {
 
     /** Whether the page may read all objects without asking the user. */
     async isSmall() {
-        return await (this.#size ??= this.get("?count").then(({count}) => count, () => Infinity)) <= readUnaskedMost
+        const unknown = (error) => (isOutage(error) ? Promise.reject(error) : Infinity)
+        return await (this.#size ??= this.get("?count").then(({count}) => count, unknown)) <= readUnaskedMost
     }
 
     /** @param {string} name */

@@ -15,10 +15,11 @@ async function fetchFromApplication(url, init) {
     // A redirect leads to a log-in page, whose status 200 would look like success.
     const isRefused = [401, 403].includes(answer.status) && !answer.headers.get("Content-Type")?.includes("problem")
     if (answer.type !== "opaqueredirect" && !isRefused) return answer
-    return Response.json({detail: "You are not logged in. Log in again in another tab."}, {status: 403})
+    const detail = "You are not logged in. Log in again in another tab."
+    return Response.json({detail, code: "dunlin.client.logged_out"}, {status: 403})
 }
 
-/** A mounted page repeats no request, because each one that waits takes a worker from the application. */
+/** A mounted page repeats no change, because each one that waits takes a worker from the application. */
 export const ownGateway = () => (isMounted
     ? new Gateway(ownUrl.origin, {fetch: fetchFromApplication, patience: 0, token: ""})
     : new Gateway(new URL("..", ownUrl)))

@@ -193,7 +193,7 @@ export async function nodeView({gateway, content, ended, fail}) {
     const all = el("div", {hidden: true}, address, health, el("dl", {class: "figures"}, list), trends,
         nodes, section("Alarms", noAlarms, alarms), decisions, shards, section("Spaces", spaces))
     content.append(title, all)
-    const readNode = nodeReader(gateway)
+    const readNode = nodeReader(gateway.hasty) // an outage is what this view reports
     for (; !ended.aborted; await new Promise((done) => setTimeout(done, 1000))) {
         if (document.hidden) continue
         try {

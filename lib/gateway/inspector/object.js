@@ -89,7 +89,8 @@ function fieldRow(key, save) {
 }
 
 function controls(model, key, rights) {
-    const {space, type} = model, erase = () => askToErase(model, [key], () => (location.hash = tableLink(space, type)))
+    const {space, type} = model
+    const erase = () => askToErase(model, [key], {erased: () => (location.hash = tableLink(space, type))})
     const change = el("a", {class: "button main", href: `#/change${pathOf(space, type, key)}`}, "Change")
     return el("div", {class: "bar", hidden: true}, formFields(model, rights).length > 0 && change,
         rights.has("erase") && el("button", {type: "button", class: "danger", onclick: erase}, "Erase"))
@@ -113,7 +114,8 @@ function follow({gateway, ended}, path, changed, failed) {
 }
 
 export async function objectView({gateway, content, ended, fail}, space, type, key) {
-    const title = el("h1", {tabindex: -1}, key), state = el("p", {role: "status"}, "Loading"), body = el("tbody")
+    const title = el("h1", {tabindex: -1}, key), body = el("tbody")
+    const state = el("p", {class: "loading", role: "status"}, "Loading")
     const head = el("tr", {}, ["Field", "Value", "Writers"].map((t) => el("th", {scope: "col"}, t)), el("td"))
     const table = el("table", {class: "fields", "aria-label": "Fields"}, el("thead", {}, head), body)
     const note = el("p", {class: "about-lost"}, "When two nodes write a field at the same time, one write wins. ",

@@ -1,5 +1,5 @@
 // Object pages: reads the objects of a selection and a search, one page at a time. It reads the page again and again,
-// so that new objects appear.
+// so that new objects appear. The browser's history keeps the page, so that Back returns to it.
 import {button, el, numberText, setText} from "./dom.js"
 import {askToErase} from "./erase.js"
 import {TokenNeeded} from "./gateway.js"
@@ -14,9 +14,9 @@ import {asListing, isQueryRefused, planSearch} from "./search.js"
 /** @import {Selection} from "./selection.js" */
 /** @import {Totals} from "./totals.js" */
 /** @typedef {{target: string, before: number}} Page `before` is the number of objects on the pages before it. */
+/** @typedef {{keys: string[], objects?: any[], next: string | null}} Found */
 
 const rowsMost = 50 // a type may have millions of objects
-const scanPatienceMs = 120_000
 
 export class ObjectPages {
     #model
@@ -31,9 +31,9 @@ export class ObjectPages {
     /** @type {Page | null} */
     #following = null
     #shown = 0
-    /** @type {number | null} The number of objects that match. */
+    /** @type {number | null} The number of objects that match, if the node has counted them. */
     #matches = null
-    #turns = 0 // an answer that was asked for before the last turn is dropped
+    #turn = new AbortController() // each turn ends the reads of the one before
     #place = el("p", {role: "status"})
     #problem = el("p", {class: "error", role: "alert"})
     #count = button("Count them", () => this.#countMatches().catch(this.#fail))
@@ -59,6 +59,7 @@ export class ObjectPages {
         this.#selection = selection
         this.#totals = totals
         this.#fail = fail
+        model.ended.addEventListener("abort", () => this.#turn.abort())
         const ticked = mayErase ? (keys) => this.#offerErase(keys) : undefined
         this.#table = new ObjectTable(model, {selection, ticked, watches: !isMounted})
         const paging = el("div", {class: "paging"},
@@ -67,9 +68,10 @@ export class ObjectPages {
     }
 
     async start() {
-        await this.search(this.#selection.search)
+        const {link, trail, search} = history.state ?? {}, anew = () => this.search(this.#selection.search)
+        await (link === this.#selection.link() ? this.#turnTo(trail, search).catch(anew) : anew())
         this.element.hidden = false
-        const isCostly = () => this.#scans(this.#search) && this.#totals.count > readUnaskedMost
+        const isCostly = () => (this.#selection.scans || this.#search.scans) && this.#totals.count > readUnaskedMost
         repeat(async () => isCostly() || this.#refresh(), this.#model.ended, (error) => {
             if (error instanceof TokenNeeded) return this.#fail(error)
             setText(this.#problem, `What you see may be old. (${error.message})`)
@@ -77,20 +79,20 @@ export class ObjectPages {
     }
 
     /**
-     * Shows the first page of the matches, and returns its keys.
+     * Shows the first page of the matches.
      * @param {string} text
      */
     async search(text, mayScan = false) {
-        const turn = ++this.#turns, planned = await planSearch(this.#model, text, mayScan)
-        if (turn !== this.#turns) return []
+        const signal = this.#beginTurn(), planned = await planSearch(this.#model, text, mayScan)
         const {isEmpty, isDescending} = this.#selection
         const begin = (search) => {
             const ofRows = isEmpty && !search.filter ? "" : `&total=false&descending=${isDescending}`
-            return this.#turnTo([{target: `${this.#query(search)}&limit=${rowsMost}${ofRows}`, before: 0}], search)
+            const target = `${this.#query(search)}&limit=${rowsMost}${ofRows}`
+            return this.#turnTo([{target, before: 0}], search, signal)
         }
-        return begin(planned).catch((error) => {
+        await begin(planned).catch((error) => {
             if (!planned.filter || !isQueryRefused(error)) throw error
-            return turn + 1 === this.#turns ? begin({text}) : []
+            return begin({text})
         })
     }
 
@@ -98,15 +100,20 @@ export class ObjectPages {
     #offerErase(keys) {
         this.#erase.hidden = !keys.length
         setText(this.#erase, `Erase ${keys.length} selected`)
-        this.#erase.onclick = () => askToErase(this.#model, keys, () => {
-            this.#table.tickAll(false)
-            this.#turnTo([...this.#trail]).catch(this.#fail)
-        })
+        this.#erase.onclick = () => askToErase(this.#model, keys,
+            {erased: () => this.#table.tickAll(false), tried: () => void this.#readAfterErase().catch(this.#fail)})
     }
 
-    /** @param {Search} search */
-    #scans(search) {
-        return this.#selection.scans || search.scans
+    async #readAfterErase() {
+        this.#matches = null
+        const found = await this.#turnTo([...this.#trail])
+        if (found && !found.keys.length && this.#trail.length > 1) await this.#turnTo(this.#trail.slice(0, -1))
+    }
+
+    #beginTurn() {
+        this.#turn.abort()
+        if (!this.#model.ended.aborted) this.#turn = new AbortController()
+        return this.#turn.signal
     }
 
     /** @param {Search} search */
@@ -114,84 +121,95 @@ export class ObjectPages {
         return `${this.#model.path}?${this.#selection.parameters(search)}`
     }
 
-    /**
-     * @param {Page} page
-     * @param {boolean} withObjects
-     * @returns {Promise<{keys: string[], objects?: any[], next: string | null}>}
-     */
-    async #read({target}, withObjects, search = this.#search) {
-        const {gateway, ended} = this.#model
-        const more = (withObjects ? "&objects" : "") + (this.#scans(search) ? `&deadline=${scanPatienceMs}` : "")
-        const found = asListing(await gateway.get(target + more, {signal: ended}))
+    /** @type {(target: string, signal: AbortSignal) => Promise<any>} Null if the turn has ended. */
+    #get(target, signal) {
+        return this.#model.gateway.get(target, {signal})
+            .catch((error) => (signal.aborted ? null : Promise.reject(error)))
+    }
+
+    /** @type {(page: Page, withObjects: boolean, signal: AbortSignal) => Promise<Found | null>} */
+    async #read({target}, withObjects, signal) {
+        const answer = await this.#get(target + (withObjects ? "&objects" : ""), signal)
+        if (!answer) return null
+        const found = asListing(answer)
         await this.#model.readDefaults(found.keys)
-        return {...found, next: found.next?.replace(/([?&])objects&/, "$1") ?? null}
+        return signal.aborted ? null : {...found, next: found.next?.replace(/([?&])objects&/, "$1") ?? null}
     }
 
     /**
      * @param {Page[]} trail
-     * @returns {Promise<string[]>} No keys, if the user has gone on meanwhile.
+     * @returns {Promise<Found | null>} Null if the user has gone on meanwhile.
      */
-    async #turnTo(trail, search = this.#search) {
-        const turn = ++this.#turns
-        const found = await this.#read(trail[trail.length - 1], true, search)
-        if (turn !== this.#turns || this.#model.ended.aborted) return []
+    async #turnTo(trail, search = this.#search, signal = this.#beginTurn()) {
+        const found = await this.#read(trail[trail.length - 1], true, signal)
+        if (!found) return null
         if (trail.length === 1) this.#matches = null
         this.#count.disabled = false
         this.#search = search
         this.#trail = trail
+        history.replaceState({link: this.#selection.link(), trail, search}, "")
         this.#show(found)
-        // Counting reads each match.
-        if (!this.#count.hidden) this.#model.isSmall().then((is) => is && this.#countMatches()).catch(this.#fail)
-        return found.keys
+        this.#countIfCheap().catch(this.#fail)
+        return found
     }
 
     async #refresh() {
         const trail = this.#trail, page = trail.at(-1)
-        if (!page) return
-        const found = await this.#read(page, isMounted) // otherwise the rows watch their objects
-        if (trail !== this.#trail || this.#model.ended.aborted) return
+        const found = page && await this.#read(page, isMounted, this.#turn.signal) // at a gateway, the rows watch
+        if (!found || trail !== this.#trail) return
         this.#show(found)
+        await this.#countIfCheap()
         setText(this.#problem, "")
         if (!this.#table.lacksColumns()) return
         await this.#model.describe()
         this.#table.describe()
     }
 
+    #isFiltered() {
+        return Boolean(this.#search.text) || this.#selection.conditions.length > 0
+    }
+
+    /** Counting reads each match. */
+    async #countIfCheap() {
+        if (!this.#turning.hidden && await this.#model.isSmall()) await this.#countMatches()
+    }
+
     async #countMatches() {
-        const {gateway, ended} = this.#model, search = this.#search
+        const trail = this.#trail
+        const target = this.#isFiltered() ? `${this.#query(this.#search)}&count` : `${this.#model.path}?count`
         this.#count.disabled = true
-        const {count} = await gateway.get(`${this.#query(search)}&count`, {signal: ended})
-        if (search !== this.#search) return
-        this.#matches = count
+        const answer = await this.#get(target, this.#turn.signal).finally(() => (this.#count.disabled = false))
+        if (!answer || trail !== this.#trail) return
+        this.#matches = answer.count
         this.showPlace()
     }
 
-    /** @param {{keys: string[], objects?: any[], next: string | null}} found */
+    /** @param {Found} found */
     #show({keys, objects, next}) {
         const {before} = this.#trail[this.#trail.length - 1]
         this.#table.show(keys, objects)
         this.#shown = keys.length
         this.#following = next ? {target: next, before: before + keys.length} : null
-        if (!next) this.#matches = before + keys.length
-        else if (this.#matches !== null && this.#matches <= before + keys.length) this.#matches = null // it is old
         this.#first.disabled = this.#back.disabled = this.#trail.length === 1
         this.#next.disabled = !next
         this.#turning.hidden = this.#first.disabled && !next
+        if (this.#turning.hidden) this.#matches = keys.length
+        else if (next && this.#matches <= before + keys.length) this.#matches = null // it is old
         this.showPlace()
     }
 
     showPlace() {
         if (!this.#trail.length) return
-        const {before} = this.#trail[this.#trail.length - 1]
-        const range = `Objects ${numberText(before + 1)} to ${numberText(before + this.#shown)}`
-        const {text, filter, scans, isPartial} = this.#search, isFiltered = text || this.#selection.conditions.length
-        const count = isFiltered || !this.#following ? this.#matches : this.#totals.count // that is read less often
-        const total = Number.isFinite(count) && count >= before + this.#shown ? ` of ${numberText(count)}` : ""
+        const {text, filter, scans, isPartial} = this.#search, isFiltered = this.#isFiltered(), shown = this.#shown
+        const isLast = !this.#following, passed = this.#trail[this.#trail.length - 1].before
+        const count = this.#matches ?? (isLast ? passed + shown : isFiltered ? null : this.#totals.count)
+        const before = isLast && count >= shown ? count - shown : passed // the earlier pages may have changed
+        const range = `Objects ${numberText(before + 1)} to ${numberText(before + shown)}`
+        const total = Number.isFinite(count) && count >= before + shown ? ` of ${numberText(count)}` : ""
         const [which, none] = isFiltered ? [`${total} that match`, "No object matches."] : [total, ""]
         setText(this.#reach, text && !scans ? `Only keys ${filter ? "and indexes " : ""}were searched.` : "")
         this.#deeper.hidden = !isPartial
-        setText(this.#place, this.#shown ? range + which : (!before && none) || "There are no objects here.")
-        this.#count.hidden = !isFiltered || this.#matches !== null
-        if (this.#count.hidden) this.#count.disabled = false
+        setText(this.#place, shown ? range + which : (!passed && none) || "There are no objects here.")
+        this.#count.hidden = count !== null
     }
 }

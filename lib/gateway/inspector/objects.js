@@ -34,7 +34,8 @@ function searchForm(model, selection, pages, fail) {
     input.oninput = afterTyping(() => search().catch(fail))
     const submit = (event) => {
         event.preventDefault()
-        const key = input.value, open = () => (location.hash = objectLink(model.space, model.type, key))
+        const key = input.value, link = objectLink(model.space, model.type, key)
+        const open = () => key === input.value && (location.hash = link) // the answer may have waited for the node
         if (key) model.get(pathOf(key)).then(open, search).catch(fail)
     }
     return el("form", {onsubmit: submit, role: "search"}, input)

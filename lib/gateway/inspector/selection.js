@@ -4,6 +4,7 @@ import {el, setText} from "./dom.js"
 import {canFilter, isSet} from "./fields.js"
 import {labelled, valueInput} from "./inputs.js"
 import {tableLink} from "./setup.js"
+import {second, secondsShownAs} from "./times.js"
 import {fieldHolding, showValue} from "./values.js"
 
 /** @import {Field} from "./fields.js" */
@@ -15,6 +16,27 @@ const comparisons = new Map(Object.entries({
 
 /** @type {(field: Field | undefined, word: string) => string} */
 const comparisonText = (field, word) => (field && isSet(field) && word === "where" ? "has" : comparisons.get(word))
+
+/**
+ * Returns a condition in the words of the gateway. The page shows no fractions of a second, so a time stands for all
+ * times that look like it. A `gap` lies between two of these.
+ * @type {(field: Field | undefined, condition: {name: string, word: string, value: string}) =>
+ *     {words: string[][], gap?: object}}
+ */
+function testsFor(field, {name, word, value}) {
+    if (field?.value.name !== "time" || isSet(field) || word === "null" || !/^-?\d{1,21}$/.test(value))
+        return {words: [[name, value]]}
+    const [first, last = first] = secondsShownAs(BigInt(value)), end = last + second
+    const bounds = {
+        where: {from: first, below: end}, from: {from: first}, above: {from: end}, to: {below: end},
+        below: {below: first},
+    }[word]
+    const between = [first + second, last - 1n].map(String)
+    return {
+        words: Object.entries(bounds).map(([its, bound]) => [`${its}.${field.name}`, String(bound)]),
+        gap: word === "where" && first !== last ? {not: {[`${field.name}__range`]: between}} : undefined,
+    }
+}
 
 export class Selection {
     #model
@@ -52,9 +74,11 @@ export class Selection {
      */
     parameters({text, filter, scans}) {
         if (this.isEmpty && !filter) return `prefix=${encodeURIComponent(text)}`
-        const all = new URLSearchParams(this.conditions.map(({name, value}) => [name, value]))
+        const tests = this.conditions.map((one) => testsFor(this.#model.field(one.field), one))
+        const all = new URLSearchParams(tests.flatMap(({words}) => words))
+        const filters = [text && (filter ?? {$key__startswith: text}), ...tests.map(({gap}) => gap)].filter(Boolean)
         if (this.order) all.set("order", this.order)
-        if (text) all.set("filter", JSON.stringify(filter ?? {$key__startswith: text}))
+        if (filters.length) all.set("filter", JSON.stringify(filters.length > 1 ? {and: filters} : filters[0]))
         return this.scans || scans ? `${all}&scan` : String(all)
     }
 

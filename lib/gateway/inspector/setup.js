@@ -55,6 +55,11 @@ export class Setup {
         return memberOf(this.#told.searchable, type) ?? []
     }
 
+    /** @type {(type: string, field: string) => {ignores_case: boolean, partners: string[]} | undefined} */
+    uniquenessOf(type, field) {
+        return memberOf(memberOf(this.#told.unique, type), field)
+    }
+
     /** @type {(type: string) => {label: string, columns: string[]}} */
     viewOf(type) {
         return memberOf(this.#told.views, type) ?? {label: "", columns: []}

@@ -1,7 +1,7 @@
 // Times: converts between what people read and type, and the nanoseconds in which times and durations are stored.
 
 export const nsInMs = 1_000_000n
-const second = 1000n * nsInMs
+export const second = 1000n * nsInMs
 const units = new Map(Object.entries({
     d: 86_400n * second, h: 3600n * second, min: 60n * second, s: second, ms: nsInMs, us: 1000n, ns: 1n,
 }))
@@ -38,6 +38,18 @@ export function localTimeOf(text, before = NaN) {
     const ms = [wall - onWallClock(before) + before, Date.parse(text)].find((one) => onWallClock(one) === wall)
     if (ms === undefined) throw new Error(`The clocks of your time zone skip ${text}. Choose another time.`)
     return ms
+}
+
+/**
+ * Returns the beginning of each second for which the page shows the same time as for `ns`. There are two in an hour
+ * that occurs twice.
+ * @type {(ns: bigint) => bigint[]}
+ */
+export function secondsShownAs(ns) {
+    const ms = Math.floor(msOf(ns) / 1000) * 1000, wall = onWallClock(ms)
+    const withOffsetOf = (other) => wall - onWallClock(other) + other
+    const all = [ms - msInDay, ms, ms + msInDay].map(withOffsetOf).filter((one) => onWallClock(one) === wall)
+    return [...new Set(all)].map((one) => BigInt(one) * nsInMs)
 }
 
 /** @param {number | bigint} ns Gives a text such as "2 h 30 min", which is exact. */

@@ -1,8 +1,8 @@
 // Values: shows the value of a field as its logical type asks: a date as a date, and a reference as a link.
 import {el, numberText, timeText} from "./dom.js"
-import {elementOf, isSecret, keyTypeOf, membersOf} from "./fields.js"
+import {elementOf, isSecret, isSet, keyTypeOf, membersOf} from "./fields.js"
 import {toJson} from "./gateway.js"
-import {dateText, durationText, msOf, msOfDate} from "./times.js"
+import {dateText, durationText, msOf, msOfDate, second} from "./times.js"
 
 /** @import {Field, Logical} from "./fields.js" */
 /** @import {Model} from "./model.js" */
@@ -54,6 +54,12 @@ export function fieldBelow(model, field, name) {
     return fieldHolding(inside?.find((one) => (one.member ?? name) === name))
 }
 
+/** @type {(ns: number | bigint) => string[]} A filter on a set compares exactly, so its times hide no fraction. */
+function fractionOf(ns) {
+    const fraction = (BigInt(ns) % second + second) % second
+    return fraction ? [` + ${durationText(fraction)}`] : []
+}
+
 /** @type {(model: Model, field: Field, value: any, isBrief: boolean, isInner?: boolean) => Part[]} */
 function partsOf(model, field, value, isBrief, isInner = false) {
     if (isSecret(field)) return [value === null ? nothing : "(secret)"]
@@ -69,6 +75,7 @@ function partsOf(model, field, value, isBrief, isInner = false) {
     const parts = all.slice(0, most).flatMap((name) => [
         between, ...(isList ? [] : [...nameOf(name), ": "]),
         ...partsOf(model, fieldBelow(model, field, name), value[name], isBrief, true),
+        ...(isSet(field) && field.value.name === "time" ? fractionOf(value[name]) : []),
     ]).slice(1)
     if (all.length > most) parts.push(` and ${numberText(all.length - most)} more`)
     return !isInner ? parts : isList ? ["[", ...parts, "]"] : ["{", ...parts, "}"]
