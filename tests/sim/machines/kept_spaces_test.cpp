@@ -386,11 +386,13 @@ TEST(kept_spaces, bring_the_rights_of_a_removed_member_to_a_holder) {
 
 TEST(kept_spaces, come_to_an_heir_that_is_killed_at_any_moment) {
     for (int k = 0; k < 8; ++k) {
+        int const spaces = k == 1 ? 520 : 1; // more than it takes in one step
         tenants c(3, seed(50 + std::uint64_t(k)));
-        for (std::size_t const i : {0, 1}) {
-            open_single_copy(c, i, "t");
-            matches::edit(c, i, "t", [](matches::board& b) { b.coins.deposit(5); });
-        }
+        for (int s = 0; s < spaces; ++s)
+            for (std::size_t const i : {0, 1}) {
+                open_single_copy(c, i, tenant(s));
+                if (i == 0) matches::edit(c, i, tenant(s), [](matches::board& b) { b.coins.deposit(5); });
+            }
         c.advance(2s);
         auto const lost = c.node(0).id();
         c.kill(0);
@@ -398,11 +400,14 @@ TEST(kept_spaces, come_to_an_heir_that_is_killed_at_any_moment) {
         c.node(2).remove(dunlin::hex_of(lost), [](error_code) {});
         auto const has_ended = [&] { return c.node(2).body()->members.links()->departures.estate().has_value(); };
         ASSERT_TRUE(c.time().run_until(has_ended, 20s));
-        c.advance(((1 << 2 * k) - 1) * 5us);
+        auto* const roster = c.node(2).body()->spaces.at("dunlin").get();
+        auto const is_saved = [&, ending = roster->last_own_entry()] { return roster->log().is_saved(ending); };
+        ASSERT_TRUE(k % 2 == 0 || c.time().run_until(is_saved, 20s));
+        c.advance(((1 << (k / 2 * 4)) - 1) * 5us);
         c.kill(2);
         c.restart(2);
         c.advance(20s);
-        EXPECT_TRUE(c.node(2).body()->spaces.holds("t")) << k;
+        for (int s = 0; s < spaces; ++s) ASSERT_TRUE(c.node(2).body()->spaces.holds(tenant(s))) << k << " " << s;
         c.stop(2);
         c.restart(2);
         c.advance(1s);
