@@ -58,14 +58,12 @@ double bits_double(std::uint64_t b) { return std::bit_cast<double>(b & sign ? b 
 
 double number_of(char const* first, char const* last) {
     double d = 0;
-#ifdef __cpp_lib_to_chars
-    std::from_chars(first, last, d);
-#else // libc++ 19 has from_chars for integers only
-    std::istringstream in(std::string(first, last));
-    in.imbue(std::locale::classic());
-    in >> d;
+#ifdef __cpp_lib_to_chars // libc++ 19 has from_chars for integers only
+    if (std::from_chars(first, last, d).ec != std::errc::result_out_of_range) return d;
 #endif
-    return d;
+    std::istringstream in(std::string(first, last)); // unlike from_chars, it tells an overflow from an underflow
+    in.imbue(std::locale::classic());
+    return in >> d || std::abs(d) < 1 ? d : std::copysign(HUGE_VAL, d);
 }
 
 double widened(float x) {
