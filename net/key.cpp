@@ -1,4 +1,5 @@
 #include "key.hpp"
+#include "../crdt/bytes/value.hpp"
 #include "error.hpp"
 #include "explain.hpp"
 #include "system/platform.hpp"
@@ -32,27 +33,11 @@ bytes_view trimmed(bytes_view text) {
     return text.substr(from, text.find_last_not_of(space) - from + 1);
 }
 
-/// Converts the text of a key file to ASCII. Windows programs may write it with a byte-order mark, or as UTF-16.
-std::string as_ascii(bytes_view text) {
-    if (text.starts_with("\xEF\xBB\xBF")) return std::string(text.substr(3));
-    bool little = text.starts_with("\xFF\xFE"), big = text.starts_with("\xFE\xFF");
-    bool marked = little || big;
-    if (!marked && text.size() > 1) {
-        little = text[0] && !text[1];
-        big = !text[0] && text[1];
-    }
-    if (!little && !big) return std::string(text);
-    std::string out;
-    for (std::size_t k = marked ? 2 : 0; k + 1 < text.size(); k += 2) {
-        auto low = text[k + big], high = text[k + little];
-        out.push_back(high ? '?' : low);
-    }
-    return out;
-}
-
 template <std::size_t N> void parse_line(bytes_view text, bytes_view prefix, secret<N>& out, net_error wrong) {
     auto line = trimmed(text);
     if (line.empty()) fail(wrong, "the text is empty");
+    if (!is_utf8(line) || line.find('\0') != line.npos)
+        fail(wrong, "the text is not UTF-8; save it as UTF-8, or convert it: iconv -f UTF-16 -t UTF-8");
     if (line.find('\n') != line.npos) fail(wrong, "there is more than one line");
     if (!line.starts_with(prefix)) fail(wrong, "it does not begin with " + std::string(prefix));
     auto letters = line.substr(prefix.size());
@@ -91,14 +76,13 @@ bool read_private(std::string const& file, std::string& text, net_error unreadab
 }
 
 template <class Parse> auto parse_file(std::string const& file, std::string& text, Parse parse) {
-    auto letters = as_ascii(text);
-    wipe(text.data(), text.size());
+    constexpr bytes_view byte_order_mark = "\xEF\xBB\xBF";
     try {
-        auto value = parse(bytes_view(letters));
-        wipe(letters.data(), letters.size());
+        auto value = parse(bytes_view(text).substr(text.starts_with(byte_order_mark) ? byte_order_mark.size() : 0));
+        wipe(text.data(), text.size());
         return value;
     } catch (boost::system::system_error& e) {
-        wipe(letters.data(), letters.size());
+        wipe(text.data(), text.size());
         throw boost::system::system_error(e.code(), file + " (" + subject_of(e) + ")");
     }
 }

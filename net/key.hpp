@@ -13,7 +13,7 @@
 // synced, and then linked to its real name, so it is never half written. A node that starts with a copy of this file
 // has the same identity, so leave the file out of backups.
 //
-// Key files and identity files may be UTF-8 or UTF-16, with or without a byte-order mark. Their group may have any
+// Key files and identity files must be in UTF-8, with or without a byte-order mark. Their group may have any
 // permissions, because Kubernetes gives the group some at each start, and the next process may run as another user. The
 // permissions of all other users are removed if possible. That fails if another user owns the file or the disk is
 // read-only, which is common for secrets in containers. The file is still read then, and `exposed` is set.

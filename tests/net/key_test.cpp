@@ -95,7 +95,7 @@ TEST_F(key, a_file_of_another_user_is_read_and_told_of_if_everybody_can_read_it)
     }
 }
 
-TEST_F(key, a_file_may_be_saved_as_windows_saves_text) {
+TEST_F(key, a_file_may_have_a_byte_order_mark_but_must_be_utf8) {
     auto k = cluster_key::make(source);
     auto line = k.text() + "\r\n";
     auto wide = [&](bool little) {
@@ -103,11 +103,14 @@ TEST_F(key, a_file_may_be_saved_as_windows_saves_text) {
         for (char c : line) little ? (out += c, out += '\0') : (out += '\0', out += c);
         return out;
     };
-    for (auto& text :
-         {"\xEF\xBB\xBF" + line, "\xFF\xFE" + wide(true), "\xFE\xFF" + wide(false), wide(true), wide(false)}) {
-        auto file = write(text);
-        error_code failed = thrown([&] { EXPECT_EQ(cluster_key::read_file(file).id(), k.id()); });
-        EXPECT_FALSE(failed) << failed.message();
+    EXPECT_EQ(cluster_key::read_file(write("\xEF\xBB\xBF" + line)).id(), k.id());
+    for (auto& text : {"\xFF\xFE" + wide(true), "\xFE\xFF" + wide(false), wide(true), wide(false)}) {
+        try {
+            cluster_key::read_file(write(text));
+            ADD_FAILURE() << "it was read";
+        } catch (boost::system::system_error const& e) {
+            EXPECT_NE(std::string(e.what()).find("save it as UTF-8"), std::string::npos) << e.what();
+        }
     }
     auto id = identity::make(source);
     auto file = write("\xEF\xBB\xBF" + id.text() + "\r\n");
