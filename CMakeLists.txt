@@ -203,11 +203,11 @@ if(DUNLIN_CLI AND TARGET CLI11::CLI11)
   file(GLOB cli CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/cli/*.cpp)
   file(GLOB table CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/cli/table/*.cpp)
   add_library(dunlin_table OBJECT EXCLUDE_FROM_ALL ${table})
-  target_link_libraries(dunlin_table PRIVATE dunlin_lib dunlin_warnings)
+  target_link_libraries(dunlin_table PRIVATE dunlin_lib dunlin_warnings absl::time)
   dunlin_ahead(dunlin_table)
   dunlin_program(dunlin ${cli} $<TARGET_OBJECTS:dunlin_table>)
   find_package(Iconv REQUIRED QUIET) # part of the C library on Linux, but not on macOS
-  target_link_libraries(dunlin PRIVATE CLI11::CLI11 Iconv::Iconv ${sqlite})
+  target_link_libraries(dunlin PRIVATE CLI11::CLI11 Iconv::Iconv absl::time ${sqlite})
   if(DUNLIN_GATEWAY AND TARGET OpenSSL::SSL) # for `dunlin serve`
     target_link_libraries(dunlin PRIVATE dunlin_gateway)
   else()

@@ -1,5 +1,6 @@
 #include "archive_source.hpp"
 #include "copy.hpp"
+#include "table/dates.hpp"
 #include <dunlin/lib/archive/restore.hpp>
 #include <dunlin/net/system.hpp>
 #include <iostream>
@@ -156,21 +157,14 @@ std::string renew_archive(connection& node, bool deletes_older) {
 milliseconds read_time(std::string const& text, milliseconds now) {
     using namespace std::chrono;
     std::smatch m;
-    auto const number = [&](std::size_t k) { return m[k].matched ? std::stoi(m[k]) : 0; };
     if (std::regex_match(text, m, std::regex(R"((\d{1,6}) ?([smhd])( ago)?)")))
-        return now - number(1) * (m[2] == "s" ? 1s : m[2] == "m" ? 60s : m[2] == "h" ? 3600s : 86400s);
-    std::regex const form(
-        R"((\d{4})-(\d\d)-(\d\d)[T ](\d\d):(\d\d)(?::(\d\d)(?:\.(\d{1,9}))?)? ?(?:Z|UTC|([+-])(\d\d)(?::?(\d\d))?))");
-    bool const has_form = std::regex_match(text, m, form);
-    auto const date = has_form ? year(number(1)) / number(2) / number(3) : year_month_day();
-    if (!has_form || !date.ok() || number(4) > 23 || number(5) > 59 || number(6) > 59 || number(9) > 23 ||
-        number(10) > 59)
-        throw wrong_arguments{"--at takes a time with its zone, such as 2027-01-05T14:30:00Z or "
-                              "2027-01-05T15:30+01:00, or an age such as 15m, and got '" +
-                              text + "'"};
-    auto const offset = (hours(number(9)) + minutes(number(10))) * (m[8] == "-" ? -1 : 1);
-    return sys_days(date).time_since_epoch() + hours(number(4)) + minutes(number(5)) + seconds(number(6)) +
-           milliseconds(std::stoi((m[7].str() + "000").substr(0, 3))) - offset;
+        return now - std::stoi(m[1]) * (m[2] == "s" ? 1s : m[2] == "m" ? 60s : m[2] == "h" ? 3600s : 86400s);
+    try {
+        if (text.find(':') != text.npos) return floor<milliseconds>(nanoseconds(read_date(text, {})));
+    } catch (bad_cell const&) {} // its advice is for an import
+    throw wrong_arguments{"--at takes a time with its zone, such as 2027-01-05T14:30:00Z or "
+                          "2027-01-05T15:30+01:00, or an age such as 15m, and got '" +
+                          text + "'"};
 }
 
 } // namespace cli

@@ -213,7 +213,7 @@ int print(dunlin::tool_reply const& answer, std::string const& asked) {
     if (answer.failed)
         std::cerr << "dunlin: " << asked << ": " << dunlin::printable(answer.text) << "\n";
     else
-        std::cout << answer.text << std::endl;
+        std::cout << for_output(answer.text) << std::endl;
     return answer.failed || !std::cout ? 1 : 0;
 }
 

@@ -468,7 +468,7 @@ int write_classes(call const& c) {
         throw std::runtime_error("'" + path +
                                  "' is an export of dunlin; import it with the classes of the program that it is from");
     auto const text = class_writer(file).module();
-    return (std::cout << text).flush() ? 0 : 1;
+    return (std::cout << for_output(text)).flush() ? 0 : 1;
 }
 
 } // namespace cli

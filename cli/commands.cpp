@@ -145,10 +145,8 @@ std::vector<command> const& commands() {
          [](call const& c) {
              require_archive_for_its_options(c, c.words[0]);
              if (c.has("--cluster")) return verify_cluster(c);
-             bool const frees = c.has("--free-values");
-             if (c.words[0] != "-" && !is_archive(c.words[0]) && !is_file(c.words[0]))
-                 return verify(c.words[0], c.key, frees);
-             if (frees) throw wrong_arguments{"--free-values needs a running node"};
+             if (c.words[0] != "-" && !is_archive(c.words[0]) && !is_file(c.words[0])) return verify(c);
+             if (c.has("--free-values")) throw wrong_arguments{"--free-values needs a running node"};
              return verify_file(c);
          }, {{"--cluster", nullptr, "compares each node with its peers, and so covers all shards"},
              {"--free-values", nullptr, "frees the unique values whose objects are gone"}, at, skip, key},
@@ -187,9 +185,10 @@ std::vector<command> const& commands() {
           {"--key", "COLUMN", "the column with the keys; the default is key, or else id"},
           {"--columns", "A,B,C", "the names of the columns, for a file without a header"},
           {"--ignore", "COLUMN", "leaves this column out, or in a database TABLE or TABLE.COLUMN; may be repeated"},
-          {"--as", "TABLE=TYPE", "for a database; also TABLE.COLUMN=FIELD and JOIN_TABLE=TYPE.FIELD; may be repeated"},
+          {"--as", "COLUMN=FIELD", "the field for the column with this name or number; may be repeated"},
           {"--unchecked", nullptr, "accepts values that break the rules of their fields, such as from an old export"},
           {"--format", "FORMAT", "jsonl, csv, or copy for the text format of PostgreSQL"},
+          {"--encoding", "NAME", "such as UTF-16 or windows-1252; the default is UTF-8, and `iconv -l` lists all"},
           {"--separator", "SIGN", "comma, semicolon, tab or bar, if it cannot be detected from the rows"},
           {"--null", "TEXT", "what a table has in place of a missing value, such as NULL"},
           {"--escapes", "WHOSE", "export: removes the apostrophes that an export adds; none: texts stay as they are"},
@@ -199,8 +198,9 @@ std::vector<command> const& commands() {
           {"--decimal", "SIGN", "point or comma, if it cannot be detected from the numbers"},
           {"--dates", "ORDER", "dmy or mdy, if it cannot be detected from the dates"},
           {"--zone", "ZONE", "for times without an offset: UTC, which a database gets by default, or Europe/Berlin"}},
-         "FILE is JSON Lines, CSV, a table of pg_dump, an SQLite database, or the JSON of Django's dumpdata. It may\n"
-         "be - for standard input. All rows are checked before the first is written."},
+         "FILE is JSON, CSV, a table of pg_dump, an SQLite database, or the JSON of Django's dumpdata. It may\n"
+         "be - for standard input. All rows are checked before the first is written.\n"
+         "For a database, --as takes TABLE=TYPE, TABLE.COLUMN=FIELD or JOIN_TABLE=TYPE.FIELD."},
         {"copy", "ADDRESS TYPE", "copies the objects of a type into another space, and compares the result", 2, 2,
          copy_type,
          {{"--to", "NAME", "the destination: a space or a sharded space"},

@@ -11,14 +11,6 @@
 namespace cli {
 
 namespace {
-/// A pipe would lose what is read here.
-std::string head_of_file(std::string const& path) {
-    if (!std::filesystem::is_regular_file(path)) return {};
-    std::string head(1024, '\0');
-    head.resize(std::size_t(std::ifstream(path, std::ios::binary).read(head.data(), std::ssize(head)).gcount()));
-    return head;
-}
-
 database_cell cell_at(sqlite3_stmt* row, int column) {
     using storage = database_cell::storage;
     auto const type = sqlite3_column_type(row, column);
@@ -83,13 +75,20 @@ std::string sql_name(std::string_view name) {
 }
 
 bool database::is_sqlite(std::string const& path) {
-    return head_of_file(path).starts_with(std::string_view("SQLite format 3\0", 16));
+    if (!std::filesystem::is_regular_file(path)) return false; // a pipe would lose what is read here
+    std::string head(sqlite_mark.size(), '\0');
+    return std::ifstream(path, std::ios::binary).read(head.data(), std::ssize(head)) && head == sqlite_mark;
 }
 
 bool database::is_dump(std::string const& path) {
-    auto head = head_of_file(path);
-    std::erase_if(head, [](char c) { return std::uint8_t(c) <= ' ' || std::uint8_t(c) > '~' || c == '['; });
-    return head.starts_with(R"({"model":")") && head.find(R"(,"fields":{)") != head.npos;
+    std::ifstream in(path, std::ios::binary);
+    std::string first;
+    try {
+        if (!json_objects(in).next(first)) return false;
+        auto const members = json_members(first);
+        std::map<std::string, std::string_view> parts(members.begin(), members.end());
+        return parts["model"].starts_with('"') && parts["fields"].starts_with('{');
+    } catch (std::runtime_error const&) { return false; }
 }
 
 database::database(std::string const& path, bool is_new)
@@ -151,10 +150,10 @@ void database::load_dump(std::string const& path) {
     std::ifstream in(path, std::ios::binary);
     std::map<std::string, std::set<std::string>> known;
     auto const size = double(std::filesystem::file_size(path));
-    std::size_t bytes = 0;
     progress shown;
-    each_json_object(in, [&](std::string const& text) {
-        shown.show("reading the input", double(bytes += text.size()) / size);
+    json_objects objects(in);
+    for (std::string text; objects.next(text);) {
+        shown.show("reading the input", double(objects.bytes_read()) / size);
         auto const members = json_members(text);
         std::map<std::string, std::string_view> parts(members.begin(), members.end());
         if (!parts.contains("model") || !parts.contains("pk") || !parts.contains("fields"))
@@ -172,7 +171,7 @@ void database::load_dump(std::string const& path) {
             values.push_back(value);
         }
         run("INSERT INTO " + table + " (" + names + ") VALUES (" + marks + ")", values);
-    });
+    }
 }
 
 bool database::has(std::string_view name) {

@@ -58,6 +58,8 @@ std::string as_key_in_sql(std::string const& expression);
 
 class database {
 public:
+    static constexpr std::string_view sqlite_mark{"SQLite format 3\0", 16}; // begins each file
+
     static bool is_sqlite(std::string const& path);
     static bool is_dump(std::string const& path);
 

@@ -170,6 +170,9 @@ int main(int argc, char** argv) {
                                                  : dunlin::explained(e.code(), "'" + dunlin::printable(subject) + "'");
         std::cerr << "dunlin: " << error.message() << "\n";
         return 1;
+    } catch (std::bad_alloc const&) {
+        std::cerr << "dunlin: the memory has run out; raise the limit of this process, or use a larger machine\n";
+        return 1;
     } catch (std::exception const& e) {
         std::cerr << "dunlin: " << shown_text(e.what()) << "\n";
         return 1;

@@ -26,7 +26,8 @@ class exporter {
     std::uint64_t written_ = 0;
     std::optional<sql_export> tables_;
 
-    void write(std::string const& line) {
+    void write(std::string line) {
+        if (&out_ == &std::cout) line = for_output(std::move(line));
         if (out_ << line) return;
         throw std::runtime_error("the export cannot be written: " + std::generic_category().message(errno));
     }

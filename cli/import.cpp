@@ -4,18 +4,18 @@
 #include "exported_rows.hpp"
 #include "fields.hpp"
 #include "table/cells.hpp"
-#include "table/dates.hpp"
-#include "table/rows.hpp"
+#include "table/names.hpp"
+#include <boost/algorithm/string/split.hpp>
 #include <boost/json.hpp>
 #include <boost/unordered/unordered_flat_map.hpp>
 #include <dunlin/crdt/bytes/digits.hpp>
 #include <dunlin/crdt/json/json_text.hpp>
 #include <dunlin/crdt/type/description.hpp>
+#include <dunlin/lib/time_zone.hpp>
 #include <dunlin/net/explain.hpp>
 #include <fstream>
 #include <iconv.h>
 #include <iostream>
-#include <sstream>
 
 namespace cli {
 
@@ -37,47 +37,76 @@ file_hints hints_in(call const& c) {
     hints.spelling.epoch_unit = units[c.choice("--epoch", {"s", "ms", "us", "ns"})];
     hints.spelling.duration_unit = units[c.choice("--durations", {"s", "ms", "us", "ns"})];
     hints.spelling.rounds = c.has("--round");
-    std::istringstream columns(c.option("--columns"));
-    for (std::string name; std::getline(columns, name, ',');) hints.columns.push_back(name);
+    if (auto const names = c.option("--columns"); !names.empty())
+        boost::split(hints.columns, names, [](char sign) { return sign == ','; });
+    for (auto [it, end] = c.options.equal_range("--as"); it != end; ++it) {
+        auto const sign = it->second.rfind('=');
+        if (sign == std::string::npos)
+            throw wrong_arguments{"--as takes COLUMN=FIELD, or TABLE=TYPE for a database, and got '" + it->second +
+                                  "'"};
+        hints.renamed[it->second.substr(0, sign)] = it->second.substr(sign + 1);
+    }
     for (auto [it, end] = c.options.equal_range("--ignore"); it != end; ++it) hints.ignored.push_back(it->second);
     if (auto const sign = c.choice("--decimal", {"point", "comma"}); !sign.empty())
         hints.spelling.decimal = sign == "point" ? '.' : ',';
     hints.spelling.day_order = c.choice("--dates", {"dmy", "mdy"}).c_str()[0];
     hints.spelling.zone = c.option("--zone");
-    if (c.has("--zone") && !is_zone(hints.spelling.zone))
+    if (c.has("--zone") && !dunlin::time_zone::find(hints.spelling.zone))
         throw wrong_arguments{"--zone takes UTC, or a name such as Europe/Berlin, and got '" + hints.spelling.zone +
                               "'"};
     return hints;
 }
 
-/// Copies the input as UTF-8. Excel writes "Unicode text" as UTF-16.
-void copy_as_utf8(std::istream& in, std::string const& to) {
-    std::ofstream out(to, std::ios::binary);
-    std::unique_ptr<std::remove_pointer_t<iconv_t>, int (*)(iconv_t)> from_utf16(nullptr, ::iconv_close);
-    std::string waiting, piece(1 << 16, '\0'), converted(2 * piece.size(), '\0');
-    progress shown;
-    for (bool is_first = true; in.read(piece.data(), std::ssize(piece)), in.gcount(); is_first = false) {
-        shown.show("reading the input");
-        waiting.append(piece, 0, std::size_t(in.gcount()));
-        if (is_first && (waiting.starts_with("\xFF\xFE") || waiting.starts_with("\xFE\xFF"))) {
-            auto* const opened = ::iconv_open("UTF-8", "UTF-16");
-            if (opened == iconv_t(-1))
-                throw std::runtime_error("this machine cannot read UTF-16; save the file as UTF-8");
-            from_utf16.reset(opened);
-        }
-        if (!from_utf16) {
-            out << std::exchange(waiting, {});
-            continue;
-        }
-        char *next = waiting.data(), *end = converted.data();
-        std::size_t left = waiting.size(), room = converted.size();
-        if (::iconv(from_utf16.get(), &next, &left, &end, &room) == std::size_t(-1) && errno == EILSEQ) break;
-        out.write(converted.data(), end - converted.data());
-        waiting.erase(0, waiting.size() - left);
+/// Turns the bytes of an input into UTF-8, piece by piece.
+class text_decoder {
+    std::string const encoding_;
+    iconv_t const converter_ = ::iconv_open("UTF-8", encoding_.c_str());
+    std::string waiting_; // the beginning of a character
+    std::uint64_t line_ = 1;
+
+public:
+    explicit text_decoder(std::string encoding) : encoding_(std::move(encoding)) {
+        if (converter_ == iconv_t(-1))
+            throw wrong_arguments{"--encoding takes a name that `iconv -l` lists, such as UTF-16, and got '" +
+                                  encoding_ + "'"};
     }
-    shown.show("reading the input"); // an interrupt ends the input too
-    if (in.bad()) throw std::runtime_error("the input cannot be read");
-    if (!waiting.empty()) throw std::runtime_error("the input begins like UTF-16, but is not; save it as UTF-8");
+    text_decoder(text_decoder const&) = delete;
+    ~text_decoder() { ::iconv_close(converter_); }
+
+    /// An empty piece ends the input.
+    std::string text_of(std::string_view piece) {
+        constexpr std::size_t growth_max = 16; // of any encoding
+        waiting_ += piece;
+        std::string text(growth_max * (waiting_.size() + 1), '\0');
+        char *next = waiting_.data(), *end = text.data();
+        std::size_t left = waiting_.size(), room = text.size();
+        bool const is_wrong = ::iconv(converter_, left ? &next : nullptr, &left, &end, &room) == std::size_t(-1) &&
+                              (errno != EINVAL || piece.empty());
+        text.resize(text.size() - room);
+        line_ += std::uint64_t(std::ranges::count(text, '\n'));
+        if (is_wrong)
+            throw bad_row(line_, "",
+                          "the byte 0x" + dunlin::to_hex({next, 1}) + " is not " + encoding_ + "; " + encoding_advice);
+        waiting_.erase(0, waiting_.size() - left);
+        return text;
+    }
+};
+
+/// Copies a text as UTF-8, and an SQLite database as it is.
+void copy_input(std::istream& in, text_decoder& decoder, std::string const& to) {
+    std::ofstream out(to, std::ios::binary);
+    std::string buffer(1 << 16, '\0');
+    progress shown;
+    bool is_text = true;
+    for (bool is_first = true, is_last = false; !is_last; is_first = false) {
+        std::string_view const piece(buffer.data(), std::size_t(in.read(buffer.data(), std::ssize(buffer)).gcount()));
+        shown.show("reading the input"); // an interrupt ends the input too
+        if (in.bad()) throw std::runtime_error("the input cannot be read");
+        if (is_first) refuse_other_formats(piece);
+        if (is_first) is_text = !piece.starts_with(database::sqlite_mark);
+        is_text ? out << decoder.text_of(piece) : out << piece;
+        is_last = piece.empty();
+    }
     if (!out.flush()) throw std::runtime_error("there is no room for a copy of the input in TMPDIR");
 }
 
@@ -101,15 +130,16 @@ class importer {
         std::uint64_t count = 0;
     };
     std::map<std::string, gaps> zeros_; // by TYPE.FIELD: empty cells that will read as 0
+    std::map<std::vector<dunlin::field_shape> const*, std::set<std::string, std::less<>>> zero_fields_;
 
     void note_zeros(row const& r, std::vector<dunlin::field_shape> const& fields) {
-        for (auto const& [name, value] : r.value) {
-            auto const f = value.is_null()
-                               ? std::ranges::find(fields, std::string_view(name), &dunlin::field_shape::name)
-                               : fields.end();
-            if (f != fields.end() && reads_as_zero(*f))
-                ++zeros_.try_emplace(r.type + "." + f->name, gaps{r.at}).first->second.count;
-        }
+        auto const [names, is_new] = zero_fields_.try_emplace(&fields);
+        if (is_new)
+            for (auto const& f : fields)
+                if (reads_as_zero(f)) names->second.insert(f.name);
+        for (auto const& [name, value] : r.value)
+            if (value.is_null() && names->second.contains(std::string_view(name)))
+                ++zeros_.try_emplace(r.type + "." + std::string(name), gaps{r.at}).first->second.count;
     }
 
     void require_once(std::pair<std::string, std::string> const& of, place const& at, std::string const& field,
@@ -185,12 +215,7 @@ public:
 
     /// From now on, the rows come from this database.
     void open_database(call const& c, std::string const& path) {
-        database_hints hints{hints_, {}, {}};
-        for (auto [it, end] = c.options.equal_range("--as"); it != end; ++it) {
-            auto const sign = it->second.find('=');
-            if (sign == std::string::npos) throw wrong_arguments{"--as takes TABLE=TYPE, and got '" + it->second + "'"};
-            hints.names[it->second.substr(0, sign)] = it->second.substr(sign + 1);
-        }
+        database_hints hints{hints_, {}, hints_.renamed};
         std::vector spaces{hints_.space};
         auto const sharded = c.has("--space") ? json::object() : node_.json({"sharded"}).as_object();
         for (auto const& one : sharded) spaces.emplace_back(one.key());
@@ -272,17 +297,33 @@ int import_objects(call const& c) {
     std::ifstream file(path, std::ios::binary);
     if (path != "-" && (!file || std::filesystem::is_directory(path)))
         throw std::runtime_error("'" + path + "' cannot be read" + dunlin::path_problem(path, dunlin::file_use::read));
-    bool const is_sqlite = database::is_sqlite(path);
-    if (!is_sqlite) copy_as_utf8(path == "-" ? std::cin : file, copy);
-    file.close();
-    bool const is_database = is_sqlite || database::is_sqlite(copy) || (!c.has("--type") && database::is_dump(copy));
-    if (is_database && (c.has("--type") || c.has("--key")))
-        throw wrong_arguments{
-            "a database has its own keys, and several tables; name the type of one with --as TABLE=TYPE"};
-    bool const is_dry = c.has("--dry-run");
+    bool const is_sqlite = database::is_sqlite(path), is_dry = c.has("--dry-run");
+    if (is_sqlite && c.has("--encoding"))
+        throw wrong_arguments{"an SQLite file names its own encoding; leave out --encoding"};
+    text_decoder decoder(c.option("--encoding", "UTF-8"));
+    auto const open_input = [&] {
+        if (!is_sqlite) copy_input(path == "-" ? std::cin : file, decoder, copy);
+        file.close();
+        if (is_sqlite || database::is_sqlite(copy) || (!c.has("--type") && database::is_dump(copy))) {
+            if (c.has("--type") || c.has("--key"))
+                throw wrong_arguments{
+                    "a database has its own keys, and several tables; name the type of one with --as TABLE=TYPE"};
+            reader.open_database(c, is_sqlite ? path : copy);
+        } else if (c.has("--as") && !c.has("--type")) {
+            throw wrong_arguments{"--as names the fields of one type; name it with --type"};
+        }
+    };
     for (bool const writes : {false, true}) {
+        auto const fail = [&](std::string const& cause) {
+            std::cerr
+                << "dunlin: " << shown_text(path) << ": " << shown_text(cause) << "\n"
+                << (writes && c.has("--replace") ? "Some objects were written. Run the same import again.\n"
+                    : writes ? "Some objects were created. Run the same import at the same node again; it skips them.\n"
+                             : "Nothing was changed.\n");
+            return 1;
+        };
         try {
-            if (is_database && !writes) reader.open_database(c, is_sqlite ? path : copy);
+            if (!writes) open_input();
             if (!writes || !is_dry) reader.run(copy, !writes ? "check" : c.has("--replace") ? "replace" : "write");
         } catch (misfit const& e) {
             for (auto const& line : e.lines) std::cerr << shown_text(line) << "\n";
@@ -290,13 +331,10 @@ int import_objects(call const& c) {
             return 1;
         } catch (std::runtime_error const& e) {
             auto const* const of_link = dynamic_cast<boost::system::system_error const*>(&e);
-            std::cerr
-                << "dunlin: " << shown_text(path) << ": " << shown_text(of_link ? of_link->code().message() : e.what())
-                << "\n"
-                << (writes && c.has("--replace") ? "Some objects were written. Run the same import again.\n"
-                    : writes ? "Some objects were created. Run the same import at the same node again; it skips them.\n"
-                             : "Nothing was changed.\n");
-            return 1;
+            return fail(of_link ? of_link->code().message() : e.what());
+        } catch (std::bad_alloc const&) {
+            return fail("the memory has run out; allow this process more, or divide the file. With pandas, write one "
+                        "object for each row: to_json(orient='records')");
         }
     }
     auto& n = reader.counts;

@@ -2,6 +2,7 @@
 #include "commands.hpp"
 #ifndef DUNLIN_WITHOUT_GATEWAY
 #include "terminal.hpp"
+#include <boost/algorithm/string/split.hpp>
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/signal_set.hpp>
@@ -14,7 +15,6 @@
 #include <dunlin/net/system/address.hpp>
 #include <fstream>
 #include <iostream>
-#include <sstream>
 
 namespace cli {
 
@@ -27,9 +27,7 @@ std::vector<std::string> all_values(call const& c, std::string_view option) {
 
 std::vector<std::string> split_at(char sign, std::string const& text) {
     std::vector<std::string> parts;
-    std::istringstream in(text);
-    for (std::string one; std::getline(in, one, sign);) parts.push_back(one);
-    return parts;
+    return boost::split(parts, text, [sign](char c) { return c == sign; });
 }
 
 std::string content_of(std::string const& path) {
@@ -107,7 +105,7 @@ dunlin::sharded name_sharded(dunlin::node const& node, std::string const& text) 
     auto const parts = split_at(':', text);
     dunlin::shard_options o;
     std::array numbers{o.shards(), o.copies()};
-    bool is_valid = !parts.empty() && parts.size() <= 1 + numbers.size();
+    bool is_valid = !text.empty() && parts.size() <= 1 + numbers.size();
     for (std::size_t k = 1; is_valid && k < parts.size(); ++k) {
         auto const [end, error] =
             std::from_chars(parts[k].data(), parts[k].data() + parts[k].size(), numbers.at(k - 1));

@@ -1,8 +1,8 @@
 #include "terminal.hpp"
 #include <algorithm>
+#include <boost/nowide/utf/utf.hpp>
 #include <csignal>
 #include <dunlin/crdt/bytes/digits.hpp>
-#include <dunlin/crdt/bytes/value.hpp>
 #include <dunlin/crdt/json/json_text.hpp>
 #include <iostream>
 #include <unistd.h>
@@ -21,19 +21,41 @@ std::string cut_to(std::string text, std::size_t width) {
     for (std::size_t taken = 0; !begins_character(text[end]) || ++taken < width;) ++end;
     return text.substr(0, end) + "…";
 }
+
+/// Replaces each control character, and each byte that is not UTF-8, by escape(its bytes, the text behind it).
+template <class Escape> std::string with_controls_escaped(std::string_view text, Escape escape) {
+    namespace utf = boost::nowide::utf;
+    std::string out;
+    while (!text.empty()) {
+        auto const* end = text.data();
+        auto const code = utf::utf_traits<char>::decode(end, text.data() + text.size());
+        bool const is_valid = utf::is_valid_codepoint(code);
+        auto const one = text.substr(0, is_valid ? std::size_t(end - text.data()) : 1);
+        text.remove_prefix(one.size());
+        if (is_valid && code >= 0x20 && (code < 0x7F || code >= 0xA0))
+            out += one;
+        else
+            out += escape(one, text);
+    }
+    return out;
+}
 } // namespace
 
 std::string shown_text(std::string_view text) {
-    std::string out;
-    while (!text.empty()) {
-        auto const first = std::uint8_t(text[0]);
-        auto const one = text.substr(0, first < 0xC0 ? 1 : first < 0xE0 ? 2 : first < 0xF0 ? 3 : 4);
-        bool const is_plain =
-            dunlin::is_utf8(one) && first >= 0x20 && first != 0x7F && (first != 0xC2 || std::uint8_t(one[1]) >= 0xA0);
-        out += is_plain ? std::string(one) : first == '\n' ? "\\n" : "\\x" + dunlin::to_hex(text.substr(0, 1));
-        text.remove_prefix(is_plain ? one.size() : 1);
-    }
-    return out;
+    return with_controls_escaped(text, [](std::string_view one, std::string_view) {
+        std::string escapes;
+        for (char const& byte : one) escapes += byte == '\n' ? "\\n" : "\\x" + dunlin::to_hex({&byte, 1});
+        return escapes;
+    });
+}
+
+std::string for_output(std::string lines) {
+    static bool const is_terminal = ::isatty(STDOUT_FILENO);
+    if (!is_terminal) return lines;
+    return with_controls_escaped(lines, [](std::string_view one, std::string_view rest) {
+        bool const is_layout = one == "\n" || one == "\t" || (one == "\r" && rest.starts_with('\n'));
+        return is_layout ? std::string(one) : "\\u00" + dunlin::to_hex(one.substr(one.size() - 1));
+    });
 }
 
 std::string plain_text(boost::json::value const& v) {
@@ -48,7 +70,7 @@ std::string size_text(std::uint64_t bytes) {
 }
 
 int print_json(boost::json::value const& v) {
-    std::cout << dunlin::json_text(v) << std::endl;
+    std::cout << for_output(dunlin::json_text(v)) << std::endl;
     return std::cout ? 0 : 1;
 }
 

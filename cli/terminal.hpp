@@ -9,6 +9,9 @@ namespace cli {
 
 /// Writes control characters, and bytes that are not UTF-8, as \x1b. So a terminal shows text, and does not obey it.
 std::string shown_text(std::string_view text);
+/// For data on standard output. If that is a terminal, control characters become escapes of JSON, such as \u001b. Tabs
+/// and line ends stay.
+std::string for_output(std::string lines);
 /// A string as it is, null as nothing, and any other value as JSON.
 std::string plain_text(boost::json::value const& v);
 std::string size_text(std::uint64_t bytes);

@@ -68,17 +68,18 @@ bool add_rules(boost::json::value const& checked, boost::json::value& report) {
 
 } // namespace
 
-int verify(std::string const& address, key_source const& key, bool frees_values) {
+int verify(call const& c) {
     using namespace std::chrono_literals;
+    auto const& address = c.words[0];
     int status = 1;
     unsigned polls = 0;
     boost::json::value indexes, rules;
     {
-        connection node(address, key);
+        auto node = c.connect();
         indexes = check_indexes(node);
-        rules = check_rules(node, frees_values);
+        rules = check_rules(node, c.has("--free-values"));
     }
-    ask_on(address, key, {"verify", "begin"}, [&](dunlin::tool_reply answer) -> std::vector<std::string> {
+    ask_on(address, c.key, {"verify", "begin"}, [&](dunlin::tool_reply answer) -> std::vector<std::string> {
         if (answer.failed) return print(answer, address), std::vector<std::string>();
         auto report = boost::json::parse(answer.text);
         bool const is_running = field_text(report, "result") == "running";
@@ -90,7 +91,7 @@ int verify(std::string const& address, key_source const& key, bool frees_values)
         if (add_indexes(indexes, report)) status = 3;
         if (add_rules(rules, report)) status = 3;
         if (!indexes.is_null() || !rules.is_null()) answer.text = boost::json::serialize(report);
-        if (print(answer, address) && status == 0) status = 1;
+        if (c.wants_json && print(answer, address) && status == 0) status = 1;
         return {};
     });
     return status;

@@ -199,6 +199,7 @@ endforeach()
 
 dunlin_files(tests tests/cli/*_test.cpp)
 dunlin_test_program(quick cli_tests ${tests} $<TARGET_OBJECTS:dunlin_table>)
+target_link_libraries(cli_tests PRIVATE absl::time)
 
 # tidy_tests reads the whole tree once for all of its tests, so CTest runs it as a single test.
 dunlin_gtest_program(tidy_tests tests/tidy_test.cpp tests/tidy_rules_test.cpp)
@@ -297,6 +298,7 @@ foreach(file ${fuzzers})
   set_target_properties(fuzz_${name} PROPERTIES EXCLUDE_FROM_ALL ON)
 endforeach()
 target_sources(fuzz_table PRIVATE $<TARGET_OBJECTS:dunlin_table>)
+target_link_libraries(fuzz_table PRIVATE absl::time)
 
 # Only `./run bench` builds these. In the long tests, clang-tidy finds out whether they compile.
 foreach(folder crdt net lib)

@@ -3,6 +3,7 @@
 #include "documents.hpp"
 #include "numbers.hpp"
 #include <algorithm>
+#include <boost/algorithm/hex.hpp>
 #include <boost/json/array.hpp>
 #include <dunlin/crdt/bytes/digits.hpp>
 #include <dunlin/crdt/bytes/value.hpp>
@@ -10,6 +11,8 @@
 #include <dunlin/crdt/json/time_text.hpp>
 #include <dunlin/crdt/json/value_from_json.hpp>
 #include <dunlin/crdt/type/description.hpp>
+#include <iomanip>
+#include <sstream>
 
 namespace cli {
 
@@ -65,11 +68,10 @@ bool needs_guard(std::string_view text) {
 
 std::string quoted_cell(std::string const& text) {
     auto const has = [&](char c) { return text.find(c) != text.npos; };
-    if (!text.empty() && text == trimmed(text) && std::ranges::none_of(std::string_view(",;\t\"\r\n|"), has))
+    if (!text.empty() && text == trimmed(text) && !text.starts_with(byte_order_mark) &&
+        std::ranges::none_of(std::string_view(",;\t\"\r\n|"), has))
         return text;
-    std::string out = "\"";
-    for (char const c : text) out.append(c == '"' ? 2 : 1, c);
-    return out + '"';
+    return (std::ostringstream() << std::quoted(text, '"', '"')).str();
 }
 
 std::string text_cell(std::string const& text) { return quoted_cell(needs_guard(text) ? "'" + text : text); }
@@ -200,6 +202,8 @@ void read_inner(json::value& v, field_shape const& f, spelling const& of_column)
         v = trimmed(v.get_string()).empty() ? json::value() : time_value(std::string(v.get_string()), f, of_column);
     } else if (v.is_string() && f.described && is_time_of_day(innermost_type(f))) {
         v = duration_value(std::string(v.get_string()), f, of_column);
+    } else if (v.is_string() && f.kind != "Ra" && (f.inner == 'd' || f.kind.ends_with('d'))) {
+        v = real_number(std::string(v.get_string()), of_column);
     } else if (v.is_array()) {
         for (auto& element : v.get_array()) read_inner(element, f, of_column);
     } else if (v.is_object()) {
@@ -227,11 +231,9 @@ json::value variant_in(std::string const& text, spelling const& of_column) {
 
 /// PostgreSQL writes bytes as \x48656c6c6f.
 json::value bytes_in_hex(std::string const& text) {
-    if (text.size() % 2 || text.find_first_not_of("0123456789abcdefABCDEF", 2) != text.npos)
-        throw bad_cell(text, "is not hex");
-    std::string bytes;
-    for (std::size_t at = 2; at < text.size(); at += 2) bytes += char(std::stoi(text.substr(at, 2), nullptr, 16));
-    return json::object{{"$bytes", dunlin::to_base64(bytes)}};
+    try {
+        return json::object{{"$bytes", dunlin::to_base64(boost::algorithm::unhex(text.substr(2)))}};
+    } catch (boost::algorithm::hex_decode_error const&) { throw bad_cell(text, "is not hex"); }
 }
 
 json::value single_value(std::string const& text, char kind, spelling const& of_column);
@@ -298,7 +300,7 @@ json::value several_values(std::string const& text, field_shape const& f, spelli
 } // namespace
 
 std::string header_line(std::vector<field_shape> const& fields) {
-    std::string line = "\xEF\xBB\xBFkey";
+    std::string line = std::string(byte_order_mark) + "key";
     for (auto const& f : fields) line += "," + text_cell(f.name);
     return line + "\r\n";
 }
@@ -398,6 +400,14 @@ template <class Read> static json::value without_secrets(field_shape const& f, R
 
 json::value value_of_cell(cell const& c, field_shape const& f, spelling const& of_column) {
     return without_secrets(f, [&] { return read_cell(c, f, of_column); });
+}
+
+json::value value_of_member(json::value v, field_shape const& f, spelling of_column) {
+    if (!v.is_string() || (!holds_number(f) && read_kind(f) != 'b')) return value_of_json(std::move(v), f, of_column);
+    // JSON has its decimals in quotes, with a point.
+    if (!of_column.decimal && read_kind(f) == 'n' && v.get_string().find(',') == json::string::npos)
+        of_column.decimal = '.';
+    return value_of_cell({std::string(v.get_string()), false, true}, f, of_column);
 }
 
 json::value stored_null() { return json::object{{"$either", json::array(2)}}; } // nodes of all releases read this

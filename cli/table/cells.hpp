@@ -18,7 +18,7 @@ std::string csv_line(std::string const& key, std::vector<dunlin::field_shape> co
 
 /// Removes the apostrophe, if csv_line() would have added it.
 std::string unguarded(std::string text);
-/// True for the words with which spreadsheets begin a row of sums.
+/// True for the words for a total that an export guards. Earlier exports depend on this list, so it cannot change.
 bool names_a_sum(std::string_view text);
 /// Such as date or json, for the values of the field (crdt/type/logical_type.hpp). It may be empty for a plain one.
 std::string logical_name(dunlin::field_shape const& field);
@@ -42,6 +42,8 @@ bool is_escaped(std::string const& text, dunlin::field_shape const& field);
 boost::json::value value_of_cell(cell const& c, dunlin::field_shape const& field, spelling const& of_column);
 /// The same for a value from read_document().
 boost::json::value value_of_json(boost::json::value v, dunlin::field_shape const& field, spelling const& of_column);
+/// The same for a member of a row that another program has written. A number or a boolean may be in quotes there.
+boost::json::value value_of_member(boost::json::value v, dunlin::field_shape const& field, spelling of_column);
 
 /// Stands for an optional that was set to no value. A plain null leaves its field unwritten, and so at its default.
 boost::json::value stored_null();

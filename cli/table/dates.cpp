@@ -1,15 +1,13 @@
 #include "dates.hpp"
 #include "numbers.hpp"
+#include <absl/time/time.h>
 #include <algorithm>
 #include <charconv>
 #include <chrono>
-#include <cstdio>
-#include <cstdlib>
-#include <ctime>
 #include <dunlin/crdt/json/time_text.hpp>
-#include <filesystem>
+#include <dunlin/lib/time_zone.hpp>
 #include <optional>
-#include <set>
+#include <utility>
 #include <vector>
 
 namespace cli {
@@ -17,29 +15,68 @@ namespace cli {
 namespace {
 using namespace std::chrono;
 
+/// Takes the parts of a date or a time from the front of a text in lower case.
+struct date_scanner {
+    std::string_view rest;
+
+    bool take(std::string_view word) { return rest.starts_with(word) && (rest.remove_prefix(word.size()), true); }
+    bool take_any(std::initializer_list<std::string_view> words) {
+        return std::ranges::any_of(words, [this](auto word) { return take(word); });
+    }
+    bool take_spaces() {
+        auto const size = rest.size();
+        while (take_any({" ", "\u00A0", "\u202F", "\u3000"})) {}
+        return rest.size() < size;
+    }
+    std::string_view take_while(bool (*is_part)(char), std::size_t most = SIZE_MAX) {
+        auto const size = std::min(most, std::size_t(std::ranges::find_if_not(rest, is_part) - rest.begin()));
+        return std::exchange(rest, rest.substr(size)).substr(0, size);
+    }
+    std::optional<weekday> take_weekday() {
+        constexpr std::string_view names[] = {"sunday",   "monday", "tuesday", "wednesday",
+                                              "thursday", "friday", "saturday"};
+        auto ahead = *this;
+        auto const word = ahead.take_while(is_letter);
+        auto const* const found = std::ranges::find_if(names, [&](auto name) { return name.starts_with(word); });
+        if (word.size() < 3 || found == std::end(names)) return std::nullopt;
+        *this = ahead;
+        take(".");
+        take(",");
+        take_spaces();
+        return weekday(unsigned(found - names));
+    }
+};
+
 struct date_parts {
-    std::vector<std::string> words; // of the date, without the day of the week
-    std::string time;               // in lower case
+    std::vector<std::string> words; // three numbers or names; none if the text has another form
+    std::optional<weekday> named_day;
+    std::string time; // all that follows the date, in lower case
 };
 
 date_parts split_date(std::string_view text) {
     auto const all = lower_case(trimmed(text));
-    auto end = std::min(all.find(':'), all.size());
-    while (end < all.size() && end > 0 && is_digit(all[end - 1])) --end;
-    date_parts parts{{}, all.substr(end)};
-    for (std::size_t at = 0; at < end;) {
-        auto const is_same = is_digit(all[at]) ? is_digit : is_letter;
-        auto const from = at;
-        while (at < end && is_same(all[at])) ++at;
-        if (at == from)
-            ++at;
-        else
-            parts.words.push_back(all.substr(from, at - from));
+    date_scanner in{all};
+    date_parts parts;
+    parts.named_day = in.take_weekday();
+    constexpr std::string_view units[][2] = {{"年", "년"}, {"月", "월"}, {"日", "일"}};
+    for (auto const& unit : units) {
+        bool const is_number = !in.rest.empty() && is_digit(in.rest[0]);
+        if (parts.words.emplace_back(in.take_while(is_number ? is_digit : is_letter)).empty()) return {};
+        if (is_number && parts.words.back().size() <= 2) in.take_any({"st", "nd", "rd", "th"});
+        if (parts.words[0].size() == 4) in.take_any({unit[0], unit[1]});
+        in.take(".");
+        in.take(",");
+        if (parts.words.size() == 3) break;
+        in.take_spaces();
+        in.take_any({"-", "/"});
+        in.take_spaces();
     }
-    std::erase_if(parts.words, [](std::string const& w) {
-        constexpr std::string_view fillers = " t at st nd rd th mon tue wed thu fri sat sun ";
-        return fillers.find(" " + (w.ends_with("day") ? w.substr(0, 3) : w) + " ") != fillers.npos;
-    });
+    bool const has_space = in.take_spaces();
+    if (!parts.named_day) parts.named_day = in.take_weekday();
+    // Without its spaces, the hyphen would begin an offset.
+    if (((has_space && in.take("- ")) || in.take_any({"at ", "t"})) && in.rest.empty()) return {};
+    in.take_spaces();
+    parts.time = in.rest;
     return parts;
 }
 
@@ -74,10 +111,11 @@ year_month_day day_of(std::string_view text, date_parts const& p, char order) {
     auto const &of_month = order == 'm' ? first : second, &of_day = order == 'm' ? second : first;
     auto const y = small_number(w[year_leads ? 0 : 2], 4), d = small_number(of_day, 2);
     auto const m = month_number(of_month) ? month_number(of_month) : small_number(of_month, 2);
-    if (y < 0 || m < 0 || d < 0) throw no_date();
+    if (y < 0 || m < 0 || d < 0 || w[year_leads ? 0 : 2].size() != 4) throw no_date();
     year_month_day const date{year(y), month(unsigned(m)), day(unsigned(d))};
     if (!date.ok() || y == 0) throw bad_cell(text, "is not a valid calendar date");
     if (!order) throw bad_cell(text, "may have the day or the month first; say --dates dmy or --dates mdy");
+    if (p.named_day && p.named_day != weekday(date)) throw bad_cell(text, "names a wrong day of the week; correct it");
     return date;
 }
 
@@ -89,61 +127,55 @@ struct time_of_day {
 };
 
 time_of_day time_in(std::string_view text, std::string_view rest) {
-    auto const take = [&](std::string_view word) {
-        return rest.starts_with(word) && (rest.remove_prefix(word.size()), true);
-    };
-    auto const digits = [&](std::size_t most) {
-        auto const size = std::min(most, std::size_t(std::ranges::find_if_not(rest, is_digit) - rest.begin()));
-        auto const taken = rest.substr(0, size);
-        rest.remove_prefix(size);
-        return taken;
-    };
-    auto const skip_spaces = [&] {
-        while (take(" ") || take("\u202F") || take("\u00A0")) {}
-    };
-    auto hour = small_number(digits(2), 2);
-    auto const minute = take(":") ? small_number(digits(2), 2) : -1,
-               second = take(":") ? small_number(digits(2), 2) : 0;
-    auto fraction = take(".") || take(",") ? std::string(digits(100)) : "";
+    date_scanner in{rest};
+    auto const number = [&] { return small_number(in.take_while(is_digit, 2), 2); };
+    bool is_pm = in.take_any({"오후", "下午", "午後"}), is_am = !is_pm && in.take_any({"오전", "上午", "午前"});
+    in.take_spaces();
+    auto hour = number();
+    auto const minute = in.take(":") ? number() : -1;
+    bool const has_seconds = in.take(":");
+    auto const second = has_seconds ? number() : 0;
+    std::string fraction(has_seconds && in.take_any({".", ","}) ? in.take_while(is_digit) : "0");
+    if (fraction.find_first_not_of('0', 9) != fraction.npos)
+        throw bad_cell(text, "is finer than a nanosecond; round it to nine digits");
+    bool is_right = !fraction.empty();
     fraction.resize(9, '0');
-    skip_spaces();
-    bool const is_pm = take("pm");
-    if (is_pm || take("am")) hour = hour < 1 || hour > 12 ? -1 : hour % 12 + (is_pm ? 12 : 0);
-    skip_spaces();
+    in.take_spaces();
+    if (!is_pm && !is_am) {
+        is_pm = in.take_any({"pm", "p.m."});
+        is_am = !is_pm && in.take_any({"am", "a.m."});
+    }
+    if (is_pm || is_am) hour = hour < 1 || hour > 12 ? -1 : hour % 12 + (is_pm ? 12 : 0);
+    in.take_spaces();
+    is_right = is_right && hour >= 0 && hour < 24 && minute >= 0 && minute < 60 && second >= 0 && second <= 60;
     time_of_day found;
-    if (take("z") || take("utc") || take("gmt")) found.offset = minutes(0);
-    bool is_right = hour >= 0 && hour < 24 && minute >= 0 && minute < 60 && second >= 0 && second <= 60;
-    if (bool const is_west = take("-"); is_west || take("+")) {
-        auto const h = small_number(digits(2), 2);
-        take(":");
-        auto const m = rest.empty() ? 0 : small_number(digits(2), 2);
-        auto const s = take(":") ? small_number(digits(2), 2) : 0; // zones had such offsets before about 1900
-        is_right = is_right && h >= 0 && h < 24 && m >= 0 && m < 60 && s >= 0 && s < 60;
+    bool const is_zulu = in.take("z");
+    if (is_zulu || in.take_any({"utc", "gmt"})) found.offset = minutes(0);
+    if (bool const is_west = in.rest.starts_with('-'); !is_zulu && in.take_any({"-", "+"})) {
+        auto const h = number();
+        auto const of_minutes = in.take(":") || !in.rest.empty() ? in.take_while(is_digit) : "00";
+        auto const m = of_minutes.size() == 2 ? small_number(of_minutes, 2) : -1;
+        auto const s = in.take(":") ? number() : 0; // zones had such offsets before about 1900
+        is_right = is_right && h >= 0 && h < 16 && m >= 0 && m < 60 && s >= 0 && s < 60; // 17:00-19:00 is a period
         found.offset = (is_west ? -1 : 1) * (hours(h) + minutes(m) + seconds(s));
     }
-    if (!is_right || !rest.empty()) throw bad_cell(text, "has no time such as 18:00, 6:00:30 PM or 18:00:30.5+01:00");
+    if (!is_right || !in.rest.empty())
+        throw bad_cell(text, "has no time such as 18:00, 6:00:30 PM or 18:00:30.5+01:00, but '" +
+                                 std::string(rest.substr(0, 100)) + "'; correct or delete that");
     found.since_midnight = hours(hour) + minutes(minute) + seconds(second) + nanoseconds(small_number(fraction, 9));
     return found;
 }
 
-/// The library of g++ 12 has no time zones, so this asks the C library for the offsets before and after that day.
-seconds offset_in_zone(std::string_view text, seconds local, std::string const& zone) {
-    if (zone == "UTC") return {};
-    if (auto const* const present = std::getenv("TZ"); !present || present != zone) {
-        ::setenv("TZ", zone.c_str(), 1);
-        ::tzset();
-    }
-    auto const offset_at = [](seconds utc) {
-        std::time_t const t = utc.count();
-        std::tm parts{};
-        ::localtime_r(&t, &parts);
-        return seconds(parts.tm_gmtoff);
-    };
-    std::set<seconds> possible{offset_at(local - days(1)), offset_at(local + days(1))};
-    std::erase_if(possible, [&](seconds offset) { return offset_at(local - offset) != offset; });
-    if (possible.size() == 1) return *possible.begin();
-    throw bad_cell(text, (possible.empty() ? "does not exist in " : "exists twice in ") + zone +
+sys_time<nanoseconds> instant_in_zone(std::string_view text, local_time<nanoseconds> local, std::string const& name) {
+    dunlin::time_zone const zone(name);
+    auto const count = zone.times_shown(floor<seconds>(local));
+    if (count == 1) return zone.at(local);
+    throw bad_cell(text, (count ? "exists twice in " : "does not exist in ") + name +
                              ", because the clocks were changed; add its offset, such as +01:00");
+}
+
+std::string rfc_3339_text(absl::Time time) {
+    return absl::FormatTime("%E4Y-%m-%dT%H:%M:%E*SZ", time, absl::UTCTimeZone());
 }
 } // namespace
 
@@ -153,14 +185,6 @@ int month_number(std::string_view name) {
     auto const* const found =
         std::ranges::find_if(months, [&](auto full) { return full.starts_with(lower_case(name)); });
     return name.size() < 3 || found == std::end(months) ? 0 : int(found - months) + 1;
-}
-
-bool is_zone(std::string const& name) {
-    auto const* const folder = std::getenv("TZDIR");
-    std::error_code ignored;
-    return name == "UTC" ||
-           (name.find('.') == name.npos &&
-            std::filesystem::is_regular_file((folder ? folder : "/usr/share/zoneinfo") + ("/" + name), ignored));
 }
 
 char day_order_of(std::string_view text) { return proven_order(split_date(text)); }
@@ -173,8 +197,9 @@ std::int64_t read_date(std::string_view text, spelling const& of_file) {
     auto const time = parts.time.empty() ? time_of_day() : time_in(text, parts.time);
     nanoseconds const local = sys_days(date).time_since_epoch() + time.since_midnight;
     if (time.offset) return (local - *time.offset).count();
-    if (!of_file.zone.empty()) return (local - offset_in_zone(text, floor<seconds>(local), of_file.zone)).count();
-    if (parts.time.empty()) return local.count();
+    if (of_file.zone == "UTC" || (of_file.zone.empty() && parts.time.empty())) return local.count();
+    if (!of_file.zone.empty())
+        return instant_in_zone(text, local_time<nanoseconds>(local), of_file.zone).time_since_epoch().count();
     throw bad_cell(text, "has no time zone; say --zone UTC, or a zone such as --zone Europe/Berlin");
 }
 
@@ -219,28 +244,11 @@ bool can_only_be_nanoseconds(std::string_view text) {
     return text.size() >= 17 && std::ranges::all_of(text, is_digit);
 }
 
-std::string date_text(std::int64_t ns) {
-    sys_time<nanoseconds> const at{nanoseconds(ns)};
-    year_month_day const date(floor<days>(at));
-    hh_mm_ss const time(at - floor<days>(at));
-    char written[64];
-    std::snprintf(written, sizeof written, "%04d-%02u-%02uT%02d:%02d:%02d.%09d", int(date.year()),
-                  unsigned(date.month()), unsigned(date.day()), int(time.hours().count()), int(time.minutes().count()),
-                  int(time.seconds().count()), int(time.subseconds().count()));
-    std::string text(written);
-    text.erase(text.find_last_not_of('0') + 1);
-    if (text.ends_with('.')) text.pop_back();
-    return text + "Z";
-}
+std::string date_text(std::int64_t ns) { return rfc_3339_text(absl::FromUnixNanos(ns)); }
 
 std::string day_text(std::int64_t stored) {
     auto const count = dunlin::days_of_date(stored);
-    if (!count) return date_text(stored);
-    year_month_day const date{sys_days(days(*count))};
-    char written[64];
-    std::snprintf(written, sizeof written, "%04d-%02u-%02uT00:00:00Z", int(date.year()), unsigned(date.month()),
-                  unsigned(date.day()));
-    return written;
+    return count ? rfc_3339_text(absl::FromUnixSeconds(seconds(days(*count)).count())) : date_text(stored);
 }
 
 } // namespace cli

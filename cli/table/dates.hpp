@@ -1,6 +1,8 @@
 // Dates: reads dates as databases and spreadsheets write them, and writes them as in RFC 3339.
 //
 //   2026-12-24 18:00:00.5+01    24.12.2026 18:00    12/24/2026 6:00 PM    24-Dec-2026    December 24, 2026
+//
+// Each character of a cell must be a known part of its date.
 #pragma once
 #include "spelling.hpp"
 #include <cstdint>
@@ -10,7 +12,7 @@ namespace cli {
 /// The order of day and month that this date proves (see spelling::day_order), or 0. "3/4/2026" proves none.
 char day_order_of(std::string_view text);
 /// Returns nanoseconds since 1970. A date without a time begins at midnight, in UTC unless a zone is known. Throws
-/// bad_cell. For a zone with a name, it sets the variable TZ.
+/// bad_cell.
 std::int64_t read_date(std::string_view text, spelling const& of_file);
 /// The same for a field that holds a date. It takes all years from 1 to 9999 (see dunlin::stored_date()).
 std::int64_t read_day(std::string_view text, spelling const& of_file);
@@ -30,7 +32,5 @@ std::string day_text(std::int64_t stored);
 
 /// From 1 to 12 for the English name of a month, or for its beginning of at least three letters. Otherwise 0.
 int month_number(std::string_view name);
-/// True for UTC, and for the zones that this machine knows.
-bool is_zone(std::string const& name);
 
 } // namespace cli

@@ -2,7 +2,9 @@
 #include "dates.hpp"
 #include "numbers.hpp"
 #include <algorithm>
+#include <boost/json/basic_parser_impl.hpp>
 #include <charconv>
+#include <dunlin/crdt/bytes/value.hpp>
 #include <dunlin/crdt/json/json_text.hpp>
 #include <dunlin/crdt/json/parse_json.hpp>
 
@@ -43,32 +45,66 @@ std::string python_escape(std::string_view& rest) {
     if (letter == 'x') return "\\u00";
     return {'\\', letter};
 }
+
+/// Builds a value from the events of Boost's parser. Each function returns true to go on.
+struct document_builder {
+    using text = json::string_view;
+    using error = boost::system::error_code;
+    static constexpr std::size_t max_object_size = SIZE_MAX, max_array_size = SIZE_MAX, max_key_size = SIZE_MAX,
+                                 max_string_size = SIZE_MAX;
+    json::value root{};
+    std::vector<json::value*> open{}; // the lists and objects that have not ended
+    json::value* member = &root;
+    std::string parts{}; // of a name, a string or a number
+
+    json::value& next() {
+        return !open.empty() && open.back()->is_array() ? open.back()->get_array().emplace_back(nullptr) : *member;
+    }
+    bool add_part(text part) { return parts.append(part.data(), part.size()), true; }
+    template <class T> bool put(T&& value) { return next() = std::forward<T>(value), parts.clear(), true; }
+
+    bool on_document_begin(error&) { return true; }
+    bool on_document_end(error&) { return true; }
+    bool on_object_begin(error&) { return open.push_back(&(next() = json::object())), true; }
+    bool on_array_begin(error&) { return open.push_back(&(next() = json::array())), true; }
+    bool on_object_end(std::size_t, error&) { return open.pop_back(), true; }
+    bool on_array_end(std::size_t, error&) { return open.pop_back(), true; }
+    bool on_key_part(text part, std::size_t, error&) { return add_part(part); }
+    bool on_string_part(text part, std::size_t, error&) { return add_part(part); }
+    bool on_number_part(text part, error&) { return add_part(part); }
+    bool on_comment_part(text, error&) { return true; }
+    bool on_comment(text, error&) { return true; }
+    bool on_string(text last, std::size_t, error&) { return add_part(last) && put(text(parts)); }
+    bool on_int64(std::int64_t n, text, error&) { return put(n); }
+    bool on_uint64(std::uint64_t n, text, error&) { return put(n); }
+    bool on_bool(bool b, error&) { return put(b); }
+    bool on_null(error&) { return put(nullptr); }
+    bool on_double(double, text last, error&) {
+        constexpr std::size_t safe_digits = 15;
+        add_part(last);
+        if (parts.size() > safe_digits || parts.find_first_of("eE") != parts.npos)
+            return put(json::object{{digits_mark, parts}});
+        return put(dunlin::number_of(parts.data(), parts.data() + parts.size()));
+    }
+    bool on_key(text last, std::size_t, error& failed) {
+        add_part(last);
+        auto const [it, is_new] = open.back()->get_object().emplace(parts, nullptr);
+        member = &it->value();
+        parts.clear();
+        if (!is_new) failed = json::error::syntax;
+        return is_new;
+    }
+};
 } // namespace
 
 json::value read_document(std::string_view text, std::string& problem) {
-    constexpr std::size_t safe_digits = 15;
-    std::string marked;
-    std::size_t copied = 0;
-    bool is_in_string = false;
-    for (std::size_t at = 0; at < text.size(); ++at) {
-        char const c = text[at];
-        if (c == '"') is_in_string = !is_in_string;
-        if (c == '\\') ++at;
-        if (is_in_string || (c != '-' && !is_digit(c))) continue;
-        auto const number = text.substr(at, text.find_first_not_of("+-.0123456789eE", at) - at);
-        bool const is_safe = (number.size() <= safe_digits && number.find_first_of("eE") == number.npos) ||
-                             integer_in<std::int64_t>(number) || integer_in<std::uint64_t>(number);
-        if (!is_safe) {
-            marked.append(text.substr(copied, at - copied)).append("{\"").append(digits_mark).append("\":\"");
-            marked.append(number).append("\"}");
-            copied = at + number.size();
-        }
-        at += number.size() - 1;
-    }
-    if (!copied) return dunlin::read_json(text, problem);
-    auto value = dunlin::read_json(marked.append(text.substr(copied)), problem);
-    if (!problem.empty()) dunlin::read_json(text, problem); // so that the error quotes the user's text
-    return value;
+    json::basic_parser<document_builder> parser{json::parse_options()};
+    boost::system::error_code failed;
+    if (parser.write_some(false, text.data(), text.size(), failed) == text.size() && !failed)
+        return std::move(parser.handler().root);
+    problem = "it is not JSON";
+    dunlin::read_json(text, problem); // it names the cause
+    return {};
 }
 
 std::optional<std::string> digits_in(json::value const& v) {

@@ -1,6 +1,7 @@
 #include "evidence.hpp"
 #include "dates.hpp"
 #include "numbers.hpp"
+#include <dunlin/crdt/type/description.hpp>
 
 namespace cli {
 
@@ -15,9 +16,10 @@ char borrowed(std::set<char> const& proved, char usual) {
 void evidence::note(dunlin::field_shape const& field, std::string const& text, place at) {
     auto const prove = [&](proof& known, std::set<char>& all, char found, char const* what) {
         if (!found || found == known.of) return;
+        std::string const shown(is_secret(field) ? std::string_view(dunlin::secret_text) : text);
         if (known.of)
-            throw bad_cell(text, "and " + known.cell + " differ in " + what + "; write the column in one way");
-        known = {found, "'" + text.substr(0, 100) + "' in " + at.text()};
+            throw bad_cell(shown, "and " + known.cell + " differ in " + what + "; write the column in one way");
+        known = {found, "'" + shown.substr(0, 100) + "' in " + at.text()};
         all.insert(found);
     };
     if (holds_time(field)) {

@@ -2,6 +2,7 @@
 #include "names.hpp"
 #include <algorithm>
 #include <limits>
+#include <sstream>
 
 namespace cli {
 
@@ -14,10 +15,17 @@ std::vector<std::string> names_in_dump(std::string_view line) {
     std::vector<std::string> names;
     if (!line.starts_with("COPY ") || !line.ends_with("FROM stdin;") || close == line.npos || open > close)
         return names;
-    names.emplace_back();
-    for (char const c : line.substr(open + 1, close - open - 1))
-        c == ',' ? void(names.emplace_back()) : c == '"' || c == ' ' ? void() : names.back().push_back(c);
+    std::istringstream list(std::string(line.substr(open + 1, close - open - 1)));
+    std::vector<cell> cells;
+    record_reader(list, {',', false, true}).next_heading(cells);
+    for (auto const& c : cells) names.push_back(c.text);
     return names;
+}
+
+/// True if each separator has a space beside it.
+bool is_padded(std::vector<cell> const& cells) {
+    auto const touch = [](cell const& a, cell const& b) { return !a.has_space_after && !b.has_space_before; };
+    return cells.size() > 1 && std::ranges::adjacent_find(cells, touch) == cells.end();
 }
 
 /// What the lines of a file show when they are split at each separator. A number is the first such line, or 0.
@@ -35,13 +43,14 @@ class layout_finder {
     std::istream& in_;
     file_hints const& hints_;
     std::vector<field_shape> const& fields_;
+    column_matcher mutable matcher_{fields_, hints_};
 
     struct candidate {
         table_layout layout;
         std::uint64_t score = 0;
     };
 
-    bool begins_with(std::string const& text) const {
+    bool begins_with(std::string_view text) const {
         std::string first(text.size(), '\0');
         in_.rdbuf()->pubseekpos(0);
         return in_.rdbuf()->sgetn(first.data(), std::ssize(first)) == std::ssize(first) && first == text;
@@ -49,9 +58,9 @@ class layout_finder {
 
     /// The names in the header, if an export would have written exactly these bytes.
     std::vector<std::string> names_in_export() const {
-        if (!begins_with("\xEF\xBB\xBFkey,")) return {};
+        if (!begins_with(std::string(byte_order_mark) + "key,")) return {};
         std::vector<cell> cells;
-        record_reader(in_, {}).next(cells);
+        record_reader(in_, {}).next_heading(cells);
         std::vector<std::string> names{"key"};
         std::vector<field_shape> exported;
         for (std::size_t k = 1; k < cells.size(); ++k)
@@ -62,7 +71,8 @@ class layout_finder {
     std::size_t known_among(std::vector<std::string> const& names) const {
         auto const key = key_position(names, hints_);
         std::size_t known = key < names.size() ? 1 : 0;
-        for (std::size_t k = 0; k < names.size(); ++k) known += k != key && field_named(fields_, names[k]);
+        for (std::size_t k = 0; k < names.size(); ++k)
+            known += k != key && (matcher_.meaning_of(names[k]).field || field_named(fields_, names[k]));
         return known;
     }
 
@@ -72,13 +82,14 @@ class layout_finder {
         record_reader records(in_, d);
         std::vector<cell> cells;
         try {
-            while (records.next(cells) && records.line() <= title_lines_max) {
+            while (records.next_heading(cells) && records.line() <= title_lines_max) {
                 if (std::ranges::all_of(cells, is_blank)) continue;
                 table_layout here{d, records.line(), names_in_dump(cells[0].text)};
                 here.is_dump = !here.names.empty();
-                here.dialect.is_padded = cells.size() > 1 && cells[1].text.starts_with(' ');
+                here.dialect.is_padded = is_padded(cells) || (cells.size() > 1 && cells[1].has_space_before);
                 if (!here.is_dump)
-                    for (auto const& c : cells) here.names.push_back(unguarded(c.text));
+                    for (auto const& c : cells)
+                        here.names.push_back(unguarded(std::string(c.is_quoted ? c.text : trimmed(c.text))));
                 if (here.names.size() == 1 && here.names[0].size() > name_bytes_max) continue; // a wrong separator
                 auto const score = known_among(here.names);
                 bool const is_complete = score > 1 && key_position(here.names, hints_) < here.names.size();
@@ -92,6 +103,7 @@ class layout_finder {
     /// The score is the first line that does not have as many cells as --columns has names.
     candidate by_columns(dialect const& d) const {
         candidate found{{d, 0, hints_.columns}, all_lines};
+        found.layout.dialect.is_padded = d.separator != '\t' && !d.is_copy;
         record_reader records(in_, d);
         std::vector<cell> cells;
         auto const name_in = [](cell const& c) { return bare_name(c.text); };
@@ -100,6 +112,7 @@ class layout_finder {
                 if (std::ranges::all_of(cells, is_blank)) continue;
                 if (std::exchange(is_first, false) && std::ranges::equal(cells, hints_.columns, {}, name_in, bare_name))
                     found.layout.line = records.line();
+                found.layout.dialect.is_padded &= is_padded(cells);
                 if (cells.size() != hints_.columns.size()) found.score = records.line();
             }
         } catch (bad_row const&) { found.score = records.line(); }
@@ -125,13 +138,19 @@ class layout_finder {
             if (best.score == all_lines && separator == '\t' && hints_.format == "copy") break;
         }
         if (best.score) return best.layout;
+        record_reader lines(in_, {});
+        for (std::string text; lines.next_line(text) && lines.line() <= title_lines_max;)
+            if (trimmed(text).starts_with('{') && hints_.format.empty())
+                throw bad_row(lines.line(), "", "this looks like JSON, but other text is above it; delete that");
         throw std::runtime_error("no line names a field of " + hints_.type +
-                                 "; add a header, or name the columns with --columns, such as --columns key," +
+                                 ". If the file has a header, use --key COLUMN and --as COLUMN=FIELD. If it has none, "
+                                 "name the columns with --columns, such as --columns key," +
                                  fields_.at(0).name);
     }
 
     dialect_signs signs_in(table_layout const& table) const {
         dialect_signs signs;
+        auto const columns = matcher_.meanings_of(table.names);
         record_reader lines(in_, {});
         auto const mark = [&](std::uint64_t& first, bool is_here) { first = !first && is_here ? lines.line() : first; };
         for (std::string text; lines.next_line(text);) {
@@ -142,8 +161,7 @@ class layout_finder {
             for (std::size_t from = 0; from <= text.size(); ++k) {
                 auto const c = std::string_view(text).substr(from, text.find(table.dialect.separator, from) - from);
                 from += c.size() + 1;
-                auto const* const field =
-                    c.empty() && k < table.names.size() ? field_named(fields_, table.names[k]) : nullptr;
+                auto const* const field = c.empty() && k < columns.size() ? columns[k].field : nullptr;
                 mark(signs.empty_optional, field && field->kind == "Ra" && holds_text(*field));
                 mark(signs.quote, trimmed(c).starts_with('"'));
                 mark(c == "\\N" ? signs.null : signs.backslash, c.find('\\') != c.npos);
@@ -171,7 +189,7 @@ class layout_finder {
                 (table.dialect.separator == '|' || (signs.null && !hints_.null && !signs.has_doubled_quote));
             if (!has_tabs && !may_be_copy) return;
             ask(signs.backslash, "a backslash may be a literal character or an escape");
-            if (signs.has_csv_shape || begins_with("\xEF\xBB\xBF")) return;
+            if (signs.has_csv_shape || begins_with(byte_order_mark)) return;
             ask(signs.quote, "quotes may enclose the cell or be a part of it");
             if (!signs.null && !hints_.null)
                 ask(signs.empty_optional, "an empty cell may be an empty text or no value");
@@ -193,7 +211,7 @@ public:
             table.dialect.is_copy = true;
             table.writer = written_by::postgresql;
         } else if (is_export) {
-            table.dialect.has_long_rows = true;
+            table.dialect.is_export = true;
             table.writer = written_by::exporter;
         } else if (hints_.format.empty()) {
             choose_format(table);

@@ -83,7 +83,7 @@ std::string plain_number(std::string_view text, char decimal) {
     auto const parts = parts_of(text);
     auto const with_point = read_with(parts, '.'), with_comma = read_with(parts, ',');
     if (with_point.empty() && with_comma.empty())
-        throw bad_cell(text, "is not a number; leave out units and currencies");
+        throw bad_cell(text, "is not a number such as -1234.5; leave out units and currencies, or empty the cell");
     if (decimal && (decimal == '.' ? with_point : with_comma).empty())
         throw bad_cell(text, std::string("is not a number with a decimal ") + (decimal == '.' ? "point" : "comma") +
                                  "; correct it, or change --decimal");

@@ -1,4 +1,5 @@
 #include "records.hpp"
+#include "spelling.hpp"
 
 namespace cli {
 
@@ -13,17 +14,26 @@ int digit_value(int c) {
 } // namespace
 
 record_reader::record_reader(std::istream& in, dialect d) : in_(*in.rdbuf()), dialect_(std::move(d)) {
-    std::string first(3, '\0');
     in_.pubseekpos(0);
-    in_.sgetn(first.data(), 3);
-    in_.pubseekpos(first == "\xEF\xBB\xBF" ? 3 : 0);
 }
 
 bool record_reader::begin_row(bool is_long) {
     row_mib_max_ = is_long ? 512 : 8;
     row_line_ = line_;
     row_start_ = bytes_;
+    if (peek() == std::uint8_t(byte_order_mark[0]) && (!bytes_ || !(dialect_.is_export || dialect_.is_copy))) {
+        if (unread_.size() < byte_order_mark.size()) restart_row();
+        if (unread_.starts_with(byte_order_mark))
+            for (std::size_t k = 0; k < byte_order_mark.size(); ++k) take();
+    }
     return peek() != end_of_file;
+}
+
+void record_reader::restart_row() {
+    in_.pubseekpos(std::streamoff(bytes_ = row_start_));
+    line_ = row_line_;
+    unread_ = {};
+    peek();
 }
 
 int record_reader::peek() {
@@ -66,23 +76,40 @@ bool record_reader::next_line(std::string& text) {
     return true;
 }
 
-bool record_reader::next(std::vector<cell>& cells) {
+bool record_reader::next_heading(std::vector<cell>& cells) {
+    try {
+        return next(cells);
+    } catch (bad_row const&) {
+        restart_row();
+        return read_row(cells, false);
+    }
+}
+
+void record_reader::end_cell(cell& c, bool has_escape) const {
+    if (!c.is_quoted && !has_escape) {
+        c.has_space_after = c.text.ends_with(' ');
+        if (dialect_.is_padded) c.text.erase(c.text.find_last_not_of(' ') + 1);
+        c.is_null = dialect_.null ? c.text == *dialect_.null : !dialect_.is_copy && c.text.empty();
+    }
+    c.ends_data = has_escape && c.is_null && c.text == ".";
+}
+
+bool record_reader::read_row(std::vector<cell>& cells, bool has_quotes) {
     constexpr std::size_t cells_max = 16'384; // as in Excel
     cells.assign(1, cell());
-    if (!begin_row(dialect_.has_long_rows)) return false;
+    if (!begin_row(dialect_.is_export)) return false;
     for (bool has_escape = false;;) {
         auto& present = cells.back();
         int const c = take();
+        if (c == ' ' && present.text.empty() && !present.is_quoted) present.has_space_before = true;
         if (bool const is_last = ends_line(c); is_last || c == dialect_.separator) {
-            if (!present.is_quoted && !has_escape)
-                present.is_null =
-                    dialect_.null ? present.text == *dialect_.null : !dialect_.is_copy && present.text.empty();
-            present.ends_data = has_escape && present.is_null && present.text == ".";
+            end_cell(present, has_escape);
             if (is_last) return true;
             if (cells.size() == cells_max) throw bad_row(row_line_, "", "the row has more than 16,384 cells");
             cells.emplace_back();
             has_escape = false;
         } else if (present.is_quoted) {
+            present.has_space_after = true;
             if (c == ' ') continue;
             throw bad_row(line_, std::to_string(cells.size()),
                           "text follows a closing quote; double each quote inside a quoted cell");
@@ -91,7 +118,7 @@ bool record_reader::next(std::vector<cell>& cells) {
             if (present.text.empty() && cells.size() == 1 && peek() == '.') present.is_null = true;
             present.text += read_escape();
             has_escape = true;
-        } else if (!dialect_.is_copy && c == '"' && present.text.find_first_not_of(' ') == std::string::npos) {
+        } else if (has_quotes && c == '"' && present.text.find_first_not_of(' ') == std::string::npos) {
             read_quoted(present.text, cells.size());
             present.is_quoted = true;
         } else if (!dialect_.is_padded || c != ' ' || !present.text.empty()) {

@@ -30,9 +30,9 @@ struct bad_row : std::runtime_error {
 
 struct dialect {
     char separator = ',';
-    bool is_copy = false;   // with backslashes, and without quotes
-    bool is_padded = false; // spaces behind a separator belong to it
-    bool has_long_rows = false;
+    bool is_copy = false;              // with backslashes, and without quotes
+    bool is_padded = false;            // spaces around a separator belong to it
+    bool is_export = false;            // its rows may be long, and its keys may begin with a byte-order mark
     std::optional<std::string> null{}; // stands for no value, in place of the empty cell of CSV
 };
 
@@ -40,22 +40,26 @@ struct cell {
     std::string text;
     bool is_null = false; // in CSV: empty, and without quotes. In COPY: \N or \.
     bool is_quoted = false;
-    bool ends_data = false; // the \. of COPY
+    bool ends_data = false;                                 // the \. of COPY
+    bool has_space_before = false, has_space_after = false; // outside of its quotes
 };
 
 class record_reader {
 public:
-    /// Begins at the start of the stream, behind a byte-order mark.
+    /// Begins at the start of the stream. Each row may begin with a byte-order mark, because files get joined.
     record_reader(std::istream& in, dialect d);
     record_reader(record_reader const&) = delete;
     record_reader& operator=(record_reader const&) = delete;
     ~record_reader() = default;
     /// Returns false at the end. Throws bad_row.
-    bool next(std::vector<cell>& cells);
+    bool next(std::vector<cell>& cells) { return read_row(cells, !dialect_.is_copy); }
+    /// The same for a title or a header. If its quotes are not those of CSV, they are a part of its text.
+    bool next_heading(std::vector<cell>& cells);
     /// Reads one line as it is. Returns false at the end.
     bool next_line(std::string& text);
     /// Where the last row began, counted from 1.
     std::uint64_t line() const { return row_line_; }
+    std::uint64_t next_row_line() const { return line_; }
     std::uint64_t bytes_read() const { return bytes_; }
 
 private:
@@ -66,6 +70,9 @@ private:
     std::uint64_t line_ = 1, row_line_ = 0, bytes_ = 0, row_start_ = 0, row_mib_max_ = 0;
 
     bool begin_row(bool is_long);
+    void restart_row();
+    bool read_row(std::vector<cell>& cells, bool has_quotes);
+    void end_cell(cell& c, bool has_escape) const;
     int peek();
     int take();
     void take_until(std::string_view special, std::string& text);

@@ -1,4 +1,4 @@
-// Rows: reads a file of objects, in JSON Lines, CSV or the text format of PostgreSQL. It finds the format, the header
+// Rows: reads a file of objects, in JSON, CSV or the text format of PostgreSQL. It finds the format, the header
 // and the spelling. Where a file allows two readings, it throws, and names the option that decides.
 // Errors  bad_row, or runtime_error for the file as a whole.
 #pragma once
@@ -12,6 +12,7 @@ struct file_hints {
     std::string format; // jsonl, csv or copy
     std::string space, type, key;
     std::vector<std::string> columns, ignored;
+    std::map<std::string, std::string> renamed; // by --as: the name or the number of a column, and its field
     cli::spelling spelling;
     std::string escapes; // export or none
     std::optional<std::string> null;
@@ -29,6 +30,9 @@ struct row {
 
 using fields_of_type =
     std::function<std::vector<dunlin::field_shape> const&(std::string const& space, std::string const& type)>;
+
+/// Throws if a file that begins with these bytes has a known format that cannot be imported.
+void refuse_other_formats(std::string_view head);
 
 /// Passes each row to `take`. The stream must be UTF-8, and must be able to seek. `columns` gets the name by which the
 /// user finds the column of a field, such as "3 (E-Mail)".

@@ -25,6 +25,8 @@ struct spelling {
     std::int64_t duration_unit = 0; // of durations that are numbers, in nanoseconds; 0: not known
 };
 
+constexpr std::string_view byte_order_mark = "\xEF\xBB\xBF"; // in UTF-8
+
 inline bool is_digit(char c) { return c >= '0' && c <= '9'; }
 inline bool is_letter(char c) { return (c | 0x20) >= 'a' && (c | 0x20) <= 'z'; }
 

@@ -2,6 +2,7 @@
 #include "evidence.hpp"
 #include "layout.hpp"
 #include "names.hpp"
+#include "other_rows.hpp"
 #include <algorithm>
 #include <dunlin/crdt/bytes/value.hpp>
 
@@ -28,17 +29,22 @@ class table_reader {
     void match_columns() {
         auto const line = std::max<std::uint64_t>(header_.line, 1);
         key_ = only_key_position(header_.names, hints_, line);
-        for (auto const& name : header_.names) {
+        column_matcher matcher(fields_, hints_);
+        auto meanings = matcher.meanings_of(header_.names);
+        matcher.require_all_renamed(line);
+        // An export calls its first column `key`, even if a field has that name too.
+        if (auto& key = meanings[key_];
+            !key.is_renamed && std::ranges::count(meanings, key.field, &column_meaning::field) > 1)
+            key.field = nullptr;
+        for (auto const& is : meanings) {
             auto const k = columns_.size();
-            // An export calls its first column `key`, even if a field has that name too.
-            bool const is_only_key = k == key_ && !key_fills_field(fields_, header_.names, name, hints_);
-            bool const is_left_out = is_only_key || is_ignored(name, hints_) || trimmed(name).empty();
-            auto const* const field = is_left_out ? nullptr : field_named(fields_, name);
-            if (!dunlin::is_utf8(name)) throw bad_row(line, std::to_string(k + 1), no_utf8_text);
-            if (!field && !is_left_out && k != key_)
-                throw bad_row(line, column(k), no_such_field(hints_.type, fields_, name));
+            auto const* const field = is.field;
+            if (!field && (is.is_renamed || (!is.is_ignored && !trimmed(is.name).empty() && k != key_)))
+                throw bad_row(line, column(k), no_such_field(hints_.type, fields_, is.name));
             if (field && std::ranges::count(columns_, field))
-                throw bad_row(line, column(k), "an earlier column has the same field");
+                throw bad_row(line, column(k),
+                              "an earlier column has the same field; name another one with --as " +
+                                  std::to_string(k + 1) + "=FIELD");
             columns_.push_back(field);
         }
     }
@@ -53,7 +59,7 @@ class table_reader {
         record_reader records(in_, header_.dialect);
         std::vector<cell> cells;
         bool has_ended = false;
-        while (records.next(cells)) {
+        while (records.next_row_line() <= header_.line ? records.next_heading(cells) : records.next(cells)) {
             if (records.line() < header_.line && !header_.is_dump && looks_like_row(cells))
                 throw bad_row(records.line(), "",
                               "this is above the header, but looks like a row; move it down, or delete it");
@@ -109,7 +115,11 @@ class table_reader {
 
     /// An export guards the keys that are refused here.
     std::string key_in(cell const& c) const {
-        if (header_.dialect.is_copy || header_.writer == written_by::other) return c.text;
+        if (header_.writer == written_by::postgresql || header_.writer == written_by::other) return c.text;
+        bool const has_space = c.text != trimmed(c.text) || c.text.starts_with("\u00A0") || c.text.ends_with("\u00A0");
+        if (has_space && !c.is_quoted && !header_.dialect.is_export)
+            throw bad_cell(c.text, "begins or ends with a space; delete that. If it is a part of the key, put the key "
+                                   "in quotes, or say --escapes none");
         auto const is_rounded = [](std::string const& text) {
             return text.find("E+") != text.npos && text.find_first_not_of("0123456789.,E+") == text.npos;
         };
@@ -124,13 +134,6 @@ class table_reader {
                                    (is_export ? "put an apostrophe in front" : "say --escapes none"));
     }
 
-    /// Files that were joined have their header twice. With --columns, a header may have other names.
-    bool is_header(std::vector<cell> const& cells) const {
-        if (header_.writer != written_by::unknown || key_ >= cells.size()) return false;
-        if (!header_.line && !rows_) return bare_name(cells[key_].text) == "id" || bare_name(cells[key_].text) == "key";
-        return std::ranges::equal(cells, header_.names, {}, &cell::text);
-    }
-
     /// Nothing is lost with a first column that only counts the rows, as the index of pandas does.
     void check_unnamed(cell const& c, std::size_t k, place at) const {
         if (is_blank(c) || (k < columns_.size() && is_ignored("", hints_))) return;
@@ -141,24 +144,30 @@ class table_reader {
                           : "the header has no name for this cell; put quotes around a cell that has the separator");
     }
 
-    row row_of(record_reader const& at, std::vector<cell> const& cells) {
+    row row_of(record_reader const& at, std::vector<cell> const& cells, other_rows& others) {
         row r{at.line(), at.bytes_read(), hints_.space, hints_.type, {}, {}, header_.writer == written_by::exporter};
-        if (is_header(cells))
-            throw bad_row(r.at, "", "this seems to be a header; delete it. If it is a row, say --escapes none");
+        if (hints_.escapes != "none") others.refuse_header(cells, r.at);
         for (std::size_t k = 0; k < std::max(cells.size(), columns_.size()); ++k) {
-            bool const has_name = k == key_ || (k < columns_.size() && !trimmed(header_.names[k]).empty());
+            bool const has_name =
+                k == key_ || (k < columns_.size() && (columns_[k] || !trimmed(header_.names[k]).empty()));
             if (k >= cells.size() && has_name)
                 throw bad_row(r.at, column(k), "the row ends before this column; is the file complete?");
             if (k < cells.size() && !has_name) check_unnamed(cells[k], k, r.at);
             if (!has_name || (!columns_[k] && k != key_)) continue;
-            if (!dunlin::is_utf8(cells[k].text)) throw bad_row(r.at, column(k), no_utf8_text);
+            if (!dunlin::is_utf8(cells[k].text))
+                throw bad_row(r.at, column(k), "the text is not UTF-8; correct the cell");
             if (k == key_ && (cells[k].is_null || cells[k].text.empty()))
                 throw bad_row(r.at, column(k), "the key is empty");
             try {
                 if (k == key_) r.key = key_in(cells[k]);
                 if (columns_[k]) r.value[columns_[k]->name] = value_in(cells[k], k);
-            } catch (bad_cell const& e) { throw bad_row(r.at, column(k), e.what()); }
+            } catch (bad_cell const& e) {
+                throw bad_row(
+                    r.at, column(k),
+                    e.what() + (header_.line || rows_ ? "" : std::string(". If this is a header, ") + header_advice));
+            }
         }
+        if (hints_.escapes != "none") others.refuse_total(cells, r);
         ++rows_;
         return r;
     }
@@ -172,7 +181,8 @@ public:
         learn_spelling();
         for (std::size_t k = 0; k < columns_.size(); ++k)
             if (columns_[k]) names[columns_[k]->name] = column(k);
-        each_record([&](record_reader const& at, std::vector<cell> const& cells) { take(row_of(at, cells)); });
+        other_rows others(header_, key_, columns_);
+        each_record([&](record_reader const& at, std::vector<cell> const& cells) { take(row_of(at, cells, others)); });
     }
 };
 } // namespace

@@ -35,10 +35,10 @@ std::vector<cli::row> table_rows(std::string const& file, cli::file_hints const&
 bool cuts_as_dump(std::string const& file) {
     std::istringstream in(file);
     try {
-        cli::each_json_object(in, [&](std::string const& object) {
+        cli::json_objects objects(in);
+        for (std::string object; objects.next(object);)
             for (auto const& member : cli::json_members(object))
                 fuzz::must(file.find(member.second) != file.npos, "a part has changed");
-        });
     } catch (std::runtime_error const&) { return false; }
     return true;
 }
@@ -58,6 +58,7 @@ int fuzz_one(std::uint8_t const* data, std::size_t size) {
     }
     if (mode & 1) hints.spelling = {',', 'd', "UTC"};
     if (mode & 2) hints.columns = {"key", "name", "at"};
+    if ((mode & 6) == 6) hints.renamed = {{"2", "x"}, {"a.b", "h"}};
     if (mode & 8) hints.spelling.epoch_unit = 1'000'000;
     if (mode & 16) hints.format = "copy";
     if (mode & 32) hints.escapes = mode & 4 ? "export" : "none";
@@ -79,6 +80,8 @@ std::vector<std::string> fuzz_samples() {
             "\4,id,tags,o,v,x\n0,7,\"['a\\x00', None]\",null,1.5,0.10000000000000001\n",
             "\10{\"id\":{\"0\":7},\"days\":{\"0\":[1609459200000.25]},\"n\":{\"0\":9007199254740993.0}}",
             "\4[{\"_id\":{\"$oid\":\"0a\"},\"h\":{\"e\":{\"$date\":{\"$numberLong\":\"-5\"}}},\"x\":1e-7}]",
+            "\1\"A\" title\nid | n | at\n1  | 2 | 2026년 12월 24일 Thu 오후 6:00\n2  | 3 | \nx  | 4 | \n",
+            "\6[\n {\"id\": 1, \"2\": \"2.5\",\n  \"a\": {\"b\": {\"e\": 0}}}\n]\n\xEF\xBB\xBF[]",
             "\3k\t\\N\tMay 1st, 2026\n",
             "\4key,m,tags\n'=1,\"{\"\"a\"\":1}\",[]\n",
             "\4{\"key\":\"k\",\"value\":{\"at\":\"2026-01-02\"}}\n{\"id\":7,\"n\":1}\n"};

@@ -2,6 +2,7 @@
 
 import contextlib
 import enum
+import json
 import pickle
 import re
 import shutil
@@ -103,6 +104,13 @@ def test_each_value_reads_as_in_django(site, file, is_sharded):
                 assert repr(found[key].get("extra")) == repr(values.get("extra"))
         node.erase(node.get(squad, name="red"))
         eventually(lambda: node.all(athlete).count() == 12)
+
+
+def test_a_dump_may_have_its_members_in_any_order(site):
+    Path("sorted").write_text(json.dumps(json.loads((site / "site.json").read_text()), sort_keys=True))
+    with dunlin.Node(data="d") as node:
+        club(node)
+        assert '"created":30' in imports("sorted")
 
 
 def test_everything_is_checked_before_anything_is_written(site):
