@@ -72,8 +72,8 @@ private:
         lone_node node(file, moment);
         auto& context = node->body()->context;
         dunlin::machine_clock const time;
-        archiving::archive_files files(context.tasks, context.seams.chance, archiving::open_bucket(address_, time),
-                                       [this] { return keys_; });
+        archiving::archive_files files(context.tasks, time, context.seams.chance,
+                                       archiving::open_bucket(address_, time), [this] { return keys_; });
         order_.on_progress = [&](std::string const& what, double done) { node.show(what, done); };
         order_.on_base = [this](archiving::manifest_name const& base) { base_mark_ = base.mark; };
         auto const report = node.finish(archiving::restore(node->body()->parts, context.tasks, files, order_));

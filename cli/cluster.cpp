@@ -230,10 +230,10 @@ static void purge_archive(call const& c, connection& node, json::object& report)
         throw std::runtime_error("the members have purged their files, but the archive still has the data; repeat the "
                                  "command with --follow. " +
                                  problem);
-    if (node.json({"archive", "report"}).at("keeps_versions") == true) {
+    if (node.json({"archive", "versions"}).at("keeps_versions") == true) {
         report["archived_until"] = nullptr;
         report.at("remains").as_array().emplace_back(
-            std::string("the old versions of the archive's files, because its bucket has versioning; ") +
+            std::string("the old versions of the archive's files, because its bucket has or had versioning; ") +
             (c.has("--archive") ? "" : "run `dunlin purge --follow --archive`, and then ") +
             "delete the noncurrent versions with the tools of the store");
         return;

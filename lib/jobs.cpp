@@ -57,7 +57,9 @@ struct change_of_pushes : std::enable_shared_from_this<change_of_pushes> {
             // A damaged row is in each page, whatever its key.
             if (failed && failed != node_errc::object_unknown) return done(failed, {});
             for (auto const& o : page.objects)
-                if (static_cast<job_entry const*>(std::as_const(*o).value())->given->id == id) keys.push_back(o->key);
+                if (auto const& given = static_cast<job_entry const*>(std::as_const(*o).value())->given;
+                    given->id == id && !given->is_apart)
+                    keys.push_back(o->key);
             page.end ? change_next() : list(page.last_key);
         };
         auto& type = main.body()->type_of(struct_of<job_entry>(), true);
@@ -83,7 +85,7 @@ struct change_of_pushes : std::enable_shared_from_this<change_of_pushes> {
 /// A call that opens a job, and passes it to `change`. If that changes nothing, it gets those pushed with this id.
 call_start<receipt> changing_job(space const& main, std::string const& queue, std::string const& id,
                                  boost::system::error_code refused, job_change const& change) {
-    if (!refused) refused = deciding::check_name("the job", id);
+    if (!refused) refused = deciding::check_name("the job", without_key_ending(id));
     return [main, queue, id, refused = owned_error(refused), change](auto who) {
         auto const h = shared_handler_of(std::move(who), main.executor());
         if (refused) return refuse_call(main.executor(), std::move(*h), refused);
@@ -176,16 +178,13 @@ std::string job_queue::push(std::string const& payload, duration delay) const {
 }
 
 std::string job_queue::push(std::string const& payload, unique_job_id const& id, duration delay) const {
-    constexpr std::size_t random_bytes = 5; // with the longest names, the key has 512 bytes
     deciding::require_name("the job", id.text);
     if (id.unique_for.count() < 1 || id.unique_for > std::chrono::hours(24 * 365))
         throw_bad_call("the id of a job cannot be unique for " + std::to_string(id.unique_for.count()) +
                        " ms; choose between a millisecond and a year");
     auto const stamp = stamp_for_push(payload, delay);
     auto const serial = main_.body()->context().setup.chance->next() | 2;
-    encoder ending;
-    ending.u64(serial);
-    auto const key = prefix_of_pushes(name_, id.text) + to_hex(ending.view().substr(0, random_bytes));
+    auto const key = name_ + "/" + id.text + key_ending(serial); // with the longest names, it has 512 bytes
     auto const job = new_job(main_, transaction_.get(), key, serial, payload, delay);
     job->given = given_job_id{id.text, stamp, id.unique_for.count()};
     return id.text;
@@ -194,7 +193,8 @@ std::string job_queue::push(std::string const& payload, unique_job_id const& id,
 call_start<receipt> job_queue::reminding(std::string id, due_time due, std::string payload,
                                          std::chrono::milliseconds period) const {
     transaction_mark::refuse("remind()");
-    auto const refused = check_job(payload, period);
+    auto refused = check_job(payload, period);
+    if (!refused) refused = deciding::check_name("the job", id);
     auto const set = [main = main_, due = std::move(due), payload = std::move(payload), period](auto const& job,
                                                                                                 auto const&) {
         auto& context = main.body()->context();
@@ -244,7 +244,10 @@ call_start<std::vector<queued_job>> job_queue::listing_failed(std::size_t limit)
             deciding::post_answer(to, std::move(*h), ec, std::move(jobs));
         };
         auto const if_set_aside = [](job_entry const& e) {
-            return e.order->serial && e.present_progress().is_set_aside ? std::optional(e.shown({}, 0)) : std::nullopt;
+            auto job =
+                e.order->serial && e.present_progress().is_set_aside ? std::optional(e.shown({}, 0)) : std::nullopt;
+            if (job && e.given->is_apart) job->id.clear();
+            return job;
         };
         main.when_synced([body = main.body(), listed, if_set_aside](boost::system::error_code failed) {
             if (failed) return listed(failed, std::map<std::string, std::optional<queued_job>>());

@@ -35,16 +35,17 @@ void archive_files::send(bucket_request request, std::function<void(bucket_answe
 /// A wrong address or wrong credentials fail soon. But a long restore should outlast a short outage.
 awaitable<bucket_answer> archive_files::perform(bucket_request request) {
     using hope = bucket_answer::hope;
-    constexpr std::uint64_t usual_ms = 3000, patient_ms = 120'000, longest_pause_ms = 6400;
+    constexpr std::uint64_t usual_ms = 3000, longest_pause_ms = 6400;
+    auto const patient_until = clock_.steady_now() + std::chrono::minutes(2);
     auto const begin = [&](auto done) { send(request, done); };
     for (std::uint64_t pause_ms = 100, paused_ms = 0;; pause_ms = std::min(2 * pause_ms, longest_pause_ms)) {
         auto answer = co_await tasks_.call<bucket_answer>(begin);
         if (answer.time.count()) time_of_store_ = answer.time;
-        keeps_versions_ = keeps_versions_ || answer.keeps_versions;
         has_answered_ = has_answered_ || answer.is != outcome::failed;
         if (answer.is != outcome::failed) co_return answer;
         bool const may_pass = answer.outlook == hope::busy || (answer.outlook == hope::unknown && has_answered_);
-        if (paused_ms >= (is_patient && may_pass ? patient_ms : usual_ms)) throw failure(answer.problem);
+        if (is_patient && may_pass ? clock_.steady_now() >= patient_until : paused_ms >= usual_ms)
+            throw failure(answer.problem);
         paused_ms += pause_ms;
         milliseconds const pause(pause_ms / 2 + chance_.below(pause_ms / 2));
         co_await tasks_.sleep(pause);
@@ -83,6 +84,12 @@ awaitable<void> archive_files::erase(std::vector<std::string> names) {
         from += std::ssize(request.names);
         co_await perform(std::move(request));
     }
+}
+
+awaitable<bool> archive_files::keeps_versions() {
+    bucket_request const request{verb::ask_for_versions};
+    auto const answer = co_await perform(request);
+    co_return answer.keeps_versions;
 }
 
 awaitable<std::uint64_t> archive_files::newest_mark_number() {

@@ -18,9 +18,9 @@ struct failure : std::runtime_error {
 class archive_files {
 public:
     /// `read_keys` is called until it has given keys that work. The first of them encrypts.
-    archive_files(procedures& tasks, chance& source, std::shared_ptr<bucket> store,
+    archive_files(procedures& tasks, clock const& time, chance& source, std::shared_ptr<bucket> store,
                   std::function<std::vector<cluster_key>()> read_keys)
-        : tasks_(tasks), chance_(source), bucket_(std::move(store)), read_keys_(std::move(read_keys)) {}
+        : tasks_(tasks), clock_(time), chance_(source), bucket_(std::move(store)), read_keys_(std::move(read_keys)) {}
 
     /// If false, a request fails within seconds, also at a store that is busy. For callers that try again themselves.
     bool is_patient = true;
@@ -32,6 +32,8 @@ public:
     /// The names between `after` and `before`, of which both are optional.
     awaitable<std::vector<std::string>> list(std::string prefix, std::string after = {}, std::string before = {});
     awaitable<void> erase(std::vector<std::string> names);
+    /// True if the store may keep the old versions of erased files.
+    awaitable<bool> keeps_versions();
 
     /// Nothing if the archive is empty.
     awaitable<std::optional<mark>> newest_mark();
@@ -45,8 +47,6 @@ public:
 
     /// The clock of the store at its last answer, if it has told it.
     std::optional<milliseconds> time_of_store() const { return time_of_store_; }
-    /// True if the store has shown that it keeps the old versions of erased files.
-    bool keeps_versions() const { return keeps_versions_; }
     std::uint64_t requests() const { return requests_; }
 
     /// Reads files in their order, and asks for the next ones in advance.
@@ -68,13 +68,14 @@ public:
 
 private:
     procedures& tasks_;
+    clock const& clock_;
     chance& chance_;
     std::shared_ptr<bucket> const bucket_;
     std::function<std::vector<cluster_key>()> const read_keys_;
     std::vector<cluster_key> keys_;
     std::optional<milliseconds> time_of_store_;
     std::uint64_t requests_ = 0;
-    bool has_answered_ = false, keeps_versions_ = false;
+    bool has_answered_ = false;
 
     std::vector<cluster_key> const& keys();
     void send(bucket_request request, std::function<void(bucket_answer)> done);

@@ -37,7 +37,8 @@ std::function<std::vector<cluster_key>()> key_reader_of(node_context const& node
 
 node_archive::node_archive(node_parts node)
     : node_(node), tasks_(node.context.executor, node.context.seams.clock),
-      files_(tasks_, node.context.seams.chance, bucket_of(node.context), key_reader_of(node.context)),
+      files_(tasks_, node.context.seams.clock, node.context.seams.chance, bucket_of(node.context),
+             key_reader_of(node.context)),
       peers_(std::make_shared<archive_peers>(node, tasks_, hash_of_address(node.context.settings.archive()))),
       parts_{node, tasks_, files_, *peers_}, wake_(node.context, tasks_) {
     files_.is_patient = false;
@@ -317,6 +318,12 @@ awaitable<std::optional<milliseconds>> node_archive::earliest_time() {
         all = co_await files_.manifests();
     } catch (failure const& e) { throw std::runtime_error(about(e.what())); }
     co_return all.empty() ? std::nullopt : std::optional(all.front().time);
+}
+
+awaitable<bool> node_archive::keeps_versions() {
+    try {
+        co_return co_await files_.keeps_versions();
+    } catch (failure const& e) { throw std::runtime_error(about(e.what())); }
 }
 
 // ---- work

@@ -30,7 +30,7 @@ public:
     /// A stop waits for these too. Otherwise they would run again after a service has scaled to zero.
     bool has_ended_jobs() const { return jobs_.are_left(); }
     awaitable<void> await_ended_jobs();
-    bool keeps_versions() const { return files_.keeps_versions(); }
+    awaitable<bool> keeps_versions();
     /// For a run that does not write to the archive of its file. If it drops a space, the next one makes a new base.
     static void note_drops_without_it(node_parts node);
     void start_without_file();

@@ -33,13 +33,14 @@ struct job_progress {
 };
 BOOST_DESCRIBE_STRUCT(job_progress, (), (serial, due_ms, next_ms, failures, is_set_aside, error))
 
-/// Only a push with an id has this (job_ids.hpp).
+/// A push with an id has this (job_ids.hpp), and so does a dead letter that was split off a reminder.
 struct given_job_id {
     std::string id;
     std::uint64_t stamp = 0;    // of the push
     std::int64_t unique_ms = 0; // 0 once it has been a dead letter: the job then has no part in the id any more
+    bool is_apart = false;      // another job has that id, so failed(), retry() and cancel() name this one by its key
 };
-BOOST_DESCRIBE_STRUCT(given_job_id, (), (id, stamp, unique_ms))
+BOOST_DESCRIBE_STRUCT(given_job_id, (), (id, stamp, unique_ms, is_apart))
 
 /// Only a reminder that keeps a local time of day has this.
 struct job_zone {

@@ -18,6 +18,17 @@ bool repeats_push(job_id_entry const& id, first_push const& first, job_entry con
 }
 } // namespace
 
+std::string key_ending(std::uint64_t number) {
+    encoder all;
+    all.u64(number);
+    return "#" + to_hex(all.view().substr(0, key_ending_bytes / 2));
+}
+
+std::string_view without_key_ending(std::string_view key) {
+    bool const has_one = key.size() > key_ending_bytes && key[key.size() - key_ending_bytes] == '#';
+    return key.substr(0, key.size() - (has_one ? key_ending_bytes : 0));
+}
+
 first_push const* repeated_push(job_id_entry const& id, job_entry const& job) {
     for (auto const* const use : {&id.first.value(), &id.former.value()})
         if (repeats_push(id, *use, job)) return use;

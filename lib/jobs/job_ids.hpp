@@ -33,6 +33,11 @@ inline std::string job_id_key(std::string_view queue, std::string_view id) {
     return deciding::hashed_key("", queue, id);
 }
 
+/// The keys of the jobs that share an id are that of its reminder, and an ending: '#' and ten digits.
+constexpr std::size_t key_ending_bytes = 11;
+std::string key_ending(std::uint64_t number);
+std::string_view without_key_ending(std::string_view key);
+
 /// The push that the job repeats, which is earlier or done. Null if there is none.
 first_push const* repeated_push(job_id_entry const& id, job_entry const& job);
 bool has_other_payload(first_push const& first, job_entry const& job);

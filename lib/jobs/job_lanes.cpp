@@ -1,6 +1,7 @@
 #include "job_lanes.hpp"
 #include "../../net/system/rare_path.hpp"
 #include "../decide/decisions_body.hpp"
+#include "job_ids.hpp"
 
 namespace dunlin {
 
@@ -10,9 +11,7 @@ job_lanes::job_lanes(std::shared_ptr<deciding::decisions_body> const& body, std:
 }
 
 std::size_t job_lanes::of(std::string_view key) {
-    constexpr std::size_t ending = 11; // of a push with an id: '#' and ten digits
-    if (key.size() > ending && key[key.size() - ending] == '#') key.remove_suffix(ending);
-    return lasting_hash().bytes(key).value() % count;
+    return lasting_hash().bytes(without_key_ending(key)).value() % count;
 }
 
 void job_lanes::sharers_changed() {

@@ -320,22 +320,40 @@ void job_worker::look_at_id(attempt& a, ref<job_id_entry> const& id) {
     auto const now_ms = context().now_ms();
     if (a.job->order->serial != a.serial) return leave(a, a.at_ms);
     if (auto const* const first = repeated_push(*id, *a.job)) {
-        if (has_other_payload(*first, *a.job)) {
-            auto p = a.job->present_progress();
-            p.error = "it has not run, because an earlier push has its id and another payload; cancel that one first, "
-                      "or choose another id";
-            p.failures = std::max<std::uint64_t>(p.failures, 1);
-            set_aside(a, std::move(p), "");
-            return leave(a, a.at_ms);
-        }
+        if (has_other_payload(*first, *a.job)) return refuse(a);
         a.job.erase();
         return leave(a, std::nullopt);
     }
     note_push(id, *a.job, now_ms, false);
+    // To cancel an earlier dead letter must not cancel this job.
+    auto const same_id = a.key.substr(0, a.key.size() - key_ending_bytes + 1);
+    std::vector<std::string> const earlier(set_aside_.lower_bound(same_id), set_aside_.lower_bound(same_id + 'g'));
+    for (auto const& key : earlier)
+        change_object<job_entry>(main(), key, [name = a.job->given->id](ref<job_entry> const& dead) {
+            if (dead->given->id == name && !dead->given->is_apart) dead->given = given_job_id{name, 0, 0, true};
+        });
     constexpr std::int64_t other_push_ms = 100; // a later push was seen first, and may be running
     if (!active_ids_.insert(id.key()).second) return leave(a, now_ms + other_push_ms);
     a.id = id;
     line_up(a);
+}
+
+/// The repeats of such a push share one dead letter.
+void job_worker::refuse(attempt& a) {
+    auto key = std::string(without_key_ending(a.key)) + key_ending(hash64(a.job->order->payload));
+    open<job_entry>(a, std::move(key), [this, &a](ref<job_entry> const& dead) {
+        if (a.job->order->serial != a.serial) return leave(a, a.at_ms);
+        if (!dead->order->serial) {
+            dead->order = a.job->order.value();
+            dead->given = given_job_id{a.job->given->id, 0, 0, true};
+            auto p = a.job->present_progress();
+            p.error = "it has not run, because an earlier push has its id and another payload";
+            p.failures = std::max<std::uint64_t>(p.failures, 1);
+            set_aside(dead, std::move(p), "");
+        }
+        a.job.erase();
+        leave(a, std::nullopt);
+    });
 }
 
 void job_worker::line_up(attempt& a) {
@@ -417,7 +435,8 @@ void job_worker::finish(attempt& a, ending const& how) {
 
 void job_worker::record(attempt& a, ending const& how) {
     auto const& job = a.job;
-    if (job->present_order().serial != a.serial) return;
+    // A schedule that was cancelled and set again may have the same serial number.
+    if (job->present_order().serial != a.serial || (job->is_reminder() && !job->begun->serial)) return;
     if (how.error) {
         if (!how.was_cancelled && !std::exchange(a.has_failed, true)) record_failure(a, *how.error, 1, true);
         return;
@@ -455,25 +474,35 @@ void job_worker::record_failure(attempt& a, std::string error, std::uint64_t cou
     auto const pause = deciding::pause_after(p.failures, options_.first_pause(), options_.longest_pause());
     p.next_ms = context().now_ms() + pause.count();
     // Between two attempts, remind() replaces a failing run.
-    if (a.job->begun->serial && !a.job->has_replaced_run()) a.job->begun = job_order();
+    if (a.job->begun->serial && !a.job->has_replaced_run() && !a.is_overdue) a.job->begun = job_order();
     a.job->marks.clear();
     if (!may_set_aside || !options_.attempts() || p.failures < options_.attempts())
         return void(a.job->progress = std::move(p));
     if (a.id) free_id(a.id, *a.job, context().now_ms());
     auto const when = " after attempt " + std::to_string(p.failures);
-    set_aside(a, std::move(p), when);
+    if (!a.job->has_replaced_run()) return set_aside(a.job, std::move(p), when);
+    // It must not hold up the time that has replaced it.
+    auto const name = a.key + key_ending(context().setup.chance->next());
+    ref<job_entry> const dead(main(), &main()->objects().create(type_, name));
+    auto run = a.job->present_run();
+    run.period_ms = 0;
+    dead->order = std::move(run);
+    dead->given = given_job_id{a.key.substr(prefix_.size()), 0, 0, true};
+    a.job->begun = job_order();
+    set_aside(dead, std::move(p), when);
 }
 
-void job_worker::set_aside(attempt& a, job_progress p, std::string const& when) {
-    auto given = a.job->given.value();
+void job_worker::set_aside(ref<job_entry> const& job, job_progress p, std::string const& when) {
+    auto given = job->given.value();
     node_alarm alarm{alarm_kind::job,
-                     "the job '" + printable(given.id.empty() ? a.key : prefix_ + given.id) + "' was set aside" + when +
+                     "the job '" + printable(given.id.empty() || given.is_apart ? job.key() : prefix_ + given.id) +
+                         "' was set aside" + when +
                          "; `dunlin jobs retry` starts it again. The last error was: " + printable(p.error)};
     alarm.cause = key();
     context().setup.alarm(std::move(alarm));
-    if (std::exchange(given.unique_ms, 0)) a.job->given = std::move(given);
+    if (std::exchange(given.unique_ms, 0)) job->given = std::move(given);
     p.is_set_aside = true;
-    a.job->progress = std::move(p);
+    job->progress = std::move(p);
 }
 
 void job_worker::unmark(ref<job_entry> const& job, std::string const& mark) {

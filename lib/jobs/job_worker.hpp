@@ -104,6 +104,7 @@ private:
     template <class Struct, class Then> void open(attempt& a, std::string key, Then then);
     void look_at(attempt& a);
     void look_at_id(attempt& a, ref<job_id_entry> const& id);
+    void refuse(attempt& a);
     void line_up(attempt& a);
     bool is_still_due(attempt const& a) const;
     void start(attempt& a);
@@ -111,7 +112,7 @@ private:
     void record(attempt& a, ending const& how);
     void note_end(attempt const& a);
     void record_failure(attempt& a, std::string error, std::uint64_t count, bool may_set_aside);
-    void set_aside(attempt& a, job_progress p, std::string const& when);
+    void set_aside(ref<job_entry> const& job, job_progress p, std::string const& when);
     void unmark(ref<job_entry> const& job, std::string const& mark);
     void leave(attempt& a, std::optional<std::int64_t> until_ms);
 };

@@ -89,8 +89,11 @@ awaitable<std::string> archive(request const& r) {
     auto const renewal = own->renewal();
     boost::json::object answer{{"keep_seconds", r.node().context.settings.archive_keep().count()},
                                {"renewing", !renewal},
-                               {"keeps_versions", own->keeps_versions()},
                                {"problem", json_name(renewal.value_or(""))}};
+    if (r.words[1] == "versions") {
+        bool const keeps_them = co_await own->keeps_versions();
+        answer["keeps_versions"] = keeps_them;
+    }
     if (r.words[1] == "times") {
         auto const earliest = co_await own->earliest_time();
         answer["earliest"] = earliest ? boost::json::value(time_text(*earliest)) : nullptr;

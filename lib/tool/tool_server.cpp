@@ -19,7 +19,7 @@ constexpr table_row command_table[] = {
     {"schema", 0, schema},
     {"backup", 1, begin_backup}, // the answer to "away", or an empty word
     {"away", 0, find_away},
-    {"archive", 1, archive},    // "times", "renew", "delete" or "report"
+    {"archive", 1, archive},    // "times", "versions", "renew", "delete" or "report"
     {"backup", 2, read_backup}, // id, offset
     {"lend", 0, lend_file},
     {"lend", 1, lend_file}, // id

@@ -1,8 +1,8 @@
 """Who shortens the stored updates of a Yjs document, and when.
 
 Editors only append, and push jobs. The owner of the queue runs these, so one node compacts, and a crash forgets
-nothing. That node need not hold a named space or a shard, and a process without an endpoint or a data file cannot
-know that there is one. In these cases, the process that has appended compacts at once.
+nothing. That node need not hold a named space or a shard, and a script, or a process without an endpoint or a data
+file, cannot know that there is one. In these cases, the process that has appended compacts at once.
 """
 
 import json
@@ -61,6 +61,9 @@ class _Worker:
         self.queue = Queue(life, _QUEUE)
         self.queue.work(concurrency=16)(self._run)
 
+    def runs_jobs(self) -> bool:
+        return self._life._works
+
     def _run(self, job: Job) -> None:
         space, name, drops_deleted = json.loads(job.payload)
         if (node := self._life.node) and (held := node.held_space(space)):  # to open it could undo its deletion
@@ -87,7 +90,7 @@ class Upkeep:
     def __init__(self, replica: Replica) -> None:
         self._replica, self._space = replica, replica.stored.space
         worker = _workers.get(id(self._space._of.life)) if isinstance(self._space._of, Part) else None
-        self._queue = worker.queue if worker else None
+        self._queue = worker.queue if worker and worker.runs_jobs() else None
         self._round_ends = 0.0
         self._share = 0.0  # of the appends that are worth a compaction
         self._has_appended = False

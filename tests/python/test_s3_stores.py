@@ -90,11 +90,11 @@ def test_a_bucket_with_object_lock_gets_checksums(store):
     assert visits(store.archive) == {("main", "a"): 1}
 
 
-@pytest.mark.parametrize(("setting", "status"), [("<Status>Enabled</Status>", 3), ("", 0)])
+@pytest.mark.parametrize(("setting", "status"), [("<Status>Suspended</Status>", 3), ("", 0), (None, 3)])
 def test_a_purge_names_the_versions_that_remain(store, setting, status):
     answer = 200, f"<VersioningConfiguration>{setting}</VersioningConfiguration>".encode()
-    store.headers = {"x-amz-version-id": "v1"}
-    store.hook = lambda request: request.path.endswith("?versioning=") and answer
+    store.headers = {} if setting else {"x-amz-version-id": "v1"}
+    store.hook = lambda asked: "?versioning" in asked.path and (error(403, "Denied") if setting is None else answer)
     with dunlin.Node(data="state") as node:
         write(node, "a")
         said = run("purge", "state", "--archive", "--yes", status=status).stderr.decode()

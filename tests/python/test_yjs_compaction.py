@@ -6,7 +6,7 @@ import json
 import dunlin
 import pycrdt
 import pytest
-from conftest import eventually
+from conftest import eventually, run_script
 from dunlin import _jobs, _yjs_compaction, _yjs_store, yjs
 from test_live import apart, settle
 from test_yjs import (
@@ -242,3 +242,20 @@ def test_a_document_of_release_0_6_with_rival_copies_opens_whole_and_is_compacte
         asyncio.run(visit(endpoint_at(node)))
         eventually(lambda: len(keys_at(node)) == 1)
         assert (content(), stores_private_text(node)) == (wanted, False)
+
+
+def test_a_script_that_has_an_endpoint_compacts_by_itself():
+    said = run_script(
+        """
+        import pycrdt
+        from dunlin import yjs
+        node = dunlin.Node(data="state")
+        yjs.Endpoint(node, authorize=lambda *_: "write")
+        for _ in range(150):
+            doc = pycrdt.Doc()
+            doc.get("t", type=pycrdt.Text).insert(0, "x")
+            yjs.save(node, "doc", doc.get_update())
+        print(len(node.open(yjs.Document, "doc").updates))
+        """
+    )
+    assert int(said) < 100

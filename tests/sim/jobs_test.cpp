@@ -572,22 +572,79 @@ TEST(jobs, have_a_free_id_after_a_cancel_or_a_dead_letter) {
     EXPECT_EQ(c.failed(0)[0].payload, "wrong address");
 }
 
+TEST(jobs, stay_when_a_dead_letter_with_their_id_is_cancelled) {
+    mailers c(3, seed(41), dunlin::job_options().attempts(1));
+    dunlin::unique_job_id const id(std::string(250, 'i'));
+    c.fails = true;
+    c.mails(0).push("fails", id);
+    c.advance(5s);
+    c.fails = false;
+    for (auto const* payload : {"corrected", "another"}) {
+        c.mails(0).push(payload, id, 1min);
+        c.advance(5s);
+    }
+    ASSERT_EQ(c.failed(0).size(), 2U);
+    for (auto const& dead : c.failed(0)) EXPECT_TRUE(c.cancel(0, dead.id));
+    c.advance(2min);
+    EXPECT_EQ(c.payloads(), (std::multiset<std::string>{"fails", "corrected"}));
+    EXPECT_TRUE(c.failed(0).empty());
+}
+
 TEST(jobs, with_a_used_id_and_another_payload_become_dead_letters) {
     mailers c(3, seed(35));
-    for (auto const* payload : {"first", "first", "second"}) c.mails(1).push(payload, dunlin::unique_job_id("a"));
+    for (auto const* payload : {"first", "first", "second", "second"})
+        c.mails(1).push(payload, dunlin::unique_job_id("a"));
     c.advance(5s);
     EXPECT_EQ(c.payloads(), std::multiset<std::string>{"first"});
-    ASSERT_EQ(c.failed(0).size(), 1U);
-    EXPECT_EQ(c.failed(0)[0].payload, "second");
+    auto const dead = c.failed(0);
+    ASSERT_EQ(dead.size(), 1U);
+    EXPECT_EQ(dead[0].payload, "second");
     EXPECT_TRUE(has_alarm(c, c.worker(), "another payload"));
-    EXPECT_TRUE(value_of(call<dunlin::receipt>(c, 2, [&](dunlin::node&, auto done) { c.mails(2).retry("a", done); })));
+    EXPECT_TRUE(
+        value_of(call<dunlin::receipt>(c, 2, [&](dunlin::node&, auto done) { c.mails(2).retry(dead[0].id, done); })));
     c.mails(1).push("first", dunlin::unique_job_id("a"));
     c.advance(5s);
-    EXPECT_EQ(c.payloads(), (std::multiset<std::string>{"first", "second"}));
+    ASSERT_EQ(c.payloads(), (std::multiset<std::string>{"first", "second"}));
+    EXPECT_EQ(c.runs[1].job.id, "a");
+}
+
+TEST(reminders, come_although_the_run_that_they_replace_becomes_a_dead_letter) {
+    for (auto const set_after : {1s, 4s}) { // within the time limit, and beyond it
+        mailers c(1, seed(42), dunlin::job_options().attempts(2).time_limit(3s), make_lone);
+        c.fails = true;
+        c.remind(0, "bill", 0s, "stubborn");
+        c.advance(set_after);
+        c.remind(0, "bill", 1min, "February");
+        c.advance(10min);
+        EXPECT_EQ(c.payloads(), (std::multiset<std::string>{"stubborn", "stubborn", "February", "February"}));
+        EXPECT_EQ(c.failed(0).size(), 2U);
+    }
+}
+
+TEST(reminders, can_begin_a_period_earlier) {
+    mailers c(1, seed(43), {}, make_lone);
+    auto const first = std::chrono::ceil<std::chrono::seconds>(c.in(10s));
+    c.remind(0, "report", first + 1min, "", 1min);
+    c.remind(0, "report", first, "", 1min);
+    c.advance(20s);
+    EXPECT_EQ(c.runs.size(), 1U);
+}
+
+TEST(reminders, do_not_run_again_for_a_node_that_has_missed_their_first_declaration) {
+    mailers c(3, seed(44));
+    auto const worker = c.worker(), apart = (worker + 1) % 3;
+    auto const first = std::chrono::floor<std::chrono::seconds>(c.in(0s));
+    c.partition({apart}, {});
+    c.remind(worker, "report", first, "", 1h);
+    c.advance(20s);
+    c.remind(apart, "report", first - 1h, "", 1h);
+    c.heal();
+    c.advance(1min);
+    EXPECT_EQ(c.runs.size(), 1U);
 }
 
 TEST(reminders, that_are_declared_at_each_start_run_once_in_each_period) {
-    for (int const ahead : {-100, 0, 1, 2}) { // -100: always the same first time
+    for (int const ahead : {-100, 0, 1, 2, 1440}) { // -100: always the same first time
         mailers c(3, seed(36));
         auto const first = std::chrono::ceil<std::chrono::minutes>(c.in(0s));
         auto const declare = [&](int periods) {
@@ -611,8 +668,10 @@ TEST(reminders, that_are_declared_at_each_start_run_once_in_each_period) {
 TEST(reminders, with_a_period_can_be_moved_and_keep_a_run_that_is_overdue) {
     mailers c(1, seed(37), {}, make_lone);
     auto const first = std::chrono::ceil<std::chrono::seconds>(c.in(10s));
-    c.remind(0, "report", first, "", 1min);
+    c.remind(0, "report", first + 1s, "", 1min);
     c.remind(0, "report", first + 5min, "", 1min);
+    c.remind(0, "paused", first, "", 1min);
+    c.remind(0, "paused", first + 72h, "", 1min);
     c.advance(5min);
     c.stop(0);
     c.advance(20s);

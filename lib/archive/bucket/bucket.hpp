@@ -11,7 +11,7 @@
 namespace dunlin::archiving {
 
 struct bucket_request {
-    enum class verb : std::uint8_t { read, create, list, erase } does = verb::read;
+    enum class verb : std::uint8_t { read, create, list, erase, ask_for_versions } does = verb::read;
     std::string name{};               // for `list`: what the names begin with, at least "FOLDER/"
     std::string bytes{};              // for `create`
     std::string after{};              // for `list`: only greater names
@@ -29,7 +29,7 @@ struct bucket_answer {
     std::chrono::milliseconds time{}; // the clock of the store; 0 if it has not told it
     /// Of a failure: the store asks for patience, or it has refused for a reason that waiting does not mend.
     enum class hope : std::uint8_t { unknown, busy, refused } outlook = hope::unknown;
-    bool keeps_versions = false; // an erased file may stay in the store
+    bool keeps_versions = false; // for `ask_for_versions`: an erased file may stay in the store
 
     static bucket_answer failure(std::string why) { return {.is = outcome::failed, .problem = std::move(why)}; }
 };

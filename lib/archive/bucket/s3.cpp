@@ -46,13 +46,7 @@ http_response s3_service::exchange(http_client& link, char const* method, std::s
     sign_for_s3(request, credentials, variables_.region(), clock_.wall_now());
     auto response = link.send(request);
     if (response.status == 400 || response.status == 403) credentials_.forget();
-    // Some stores give versions to their files, but keep none.
-    if (response.has_version && !has_seen_version_.exchange(true)) {
-        auto const setting = exchange(link, "GET", "/?versioning=");
-        never_keeps_versions_ = setting.status == 200 &&
-                                setting.body.find("<VersioningConfiguration") != bytes_view::npos &&
-                                xml_text(setting.body, "Status").empty();
-    }
+    if (response.has_version) has_seen_version_ = true;
     return response;
 }
 
@@ -77,12 +71,19 @@ bucket_answer s3_service::refusal(http_response const& response) const {
 
 bucket_answer s3_service::perform(http_client& link, bucket_request const& request) {
     using verb = bucket_request::verb;
-    auto answer = request.does == verb::read     ? read(link, request.name)
-                  : request.does == verb::create ? create(link, request.name, request.bytes)
-                  : request.does == verb::list   ? list(link, request)
-                                                 : erase(link, request.names);
-    answer.keeps_versions = has_seen_version_ && !never_keeps_versions_;
-    return answer;
+    if (request.does == verb::read) return read(link, request.name);
+    if (request.does == verb::create) return create(link, request.name, request.bytes);
+    if (request.does == verb::list) return list(link, request);
+    return request.does == verb::erase ? erase(link, request.names) : ask_for_versions(link);
+}
+
+/// Some stores give versions to their files, but keep none. A bucket whose versioning is suspended keeps its old ones.
+bucket_answer s3_service::ask_for_versions(http_client& link) {
+    auto const response = exchange(link, "GET", "/?versioning=");
+    if (response.status == 200 && response.body.find("<VersioningConfiguration") != std::string::npos)
+        return {.keeps_versions = !xml_text(response.body, "Status").empty()};
+    auto answer = refusal(response);
+    return answer.outlook == bucket_answer::hope::refused ? bucket_answer{.keeps_versions = has_seen_version_} : answer;
 }
 
 bucket_answer s3_service::read(http_client& link, std::string const& name) {
@@ -97,7 +98,8 @@ bucket_answer s3_service::read(http_client& link, std::string const& name) {
 bucket_answer s3_service::create(http_client& link, std::string const& name, bytes_view bytes) {
     using enum bucket_answer::outcome;
     for (int written = 0; !knows_conditions_; ++written) {
-        if (written == 2) return lasting_failure(std::string("the store ignores ") + needs_conditions);
+        if (written == 2) ignores_conditions_ = true;
+        if (ignores_conditions_) return lasting_failure(std::string("the store ignores ") + needs_conditions);
         auto answer = put(link, "probe", {});
         if (answer.is == failed) return answer;
         if (answer.is == exists) knows_conditions_ = true;

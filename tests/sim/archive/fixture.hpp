@@ -46,7 +46,7 @@ inline awaitable<archiving::restore_report> restore_into(dunlin::node& n, std::s
                                                          archiving::restore_order order) {
     auto& context = n.body()->context;
     auto const keys = [&] { return std::vector{dunlin::cluster_key::parse(context.outside->archive_key)}; };
-    archiving::archive_files files(context.tasks, context.seams.chance, std::move(from), keys);
+    archiving::archive_files files(context.tasks, context.seams.clock, context.seams.chance, std::move(from), keys);
     auto const report = co_await archiving::restore(n.body()->parts, context.tasks, files, order);
     co_return report.value();
 }
