@@ -106,7 +106,7 @@ test("an editor gets the values that another has written, and gives up after a r
 
     const {provider} = typistAt(t, server, "n".repeat(300))
     const {code} = await new Promise((resolve) => provider.on("closed", resolve))
-    assert.deepEqual([code, provider.shouldConnect], [4403, false])
+    assert.deepEqual([code, provider.shouldConnect], [4404, false])
 })
 
 test("the address chooses the document, and no text is lost in silence", async (t) => {
