@@ -15,6 +15,10 @@ dunlin_program(request_threads benchmarks/request/on_threads.cpp)
 dunlin_program(request_sqlite benchmarks/request/on_sqlite.cpp)
 target_link_libraries(request_sqlite PRIVATE ${sqlite})
 
+# The rows in C++ of `./run bench wide`.
+dunlin_program(wide benchmarks/wide/wide.cpp)
+target_link_libraries(wide PRIVATE ${sqlite})
+
 # Only these competitors need hiredis. Without it, the test of the stack compares the other two sides.
 find_path(hiredis_INCLUDE_DIR hiredis/async.h)
 find_library(hiredis_LIBRARY NAMES hiredis)
