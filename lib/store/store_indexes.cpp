@@ -376,11 +376,7 @@ write_result store_indexes::apply(terms_write const& w) {
         if (row.is_changed && one.id) tables_->objects.put(w.index.type, one.id, row.terms);
         return is_sound;
     };
-    std::vector<terms_write::row const*> by_id;
-    by_id.reserve(w.rows.size());
-    for (auto const& one : w.rows) by_id.push_back(&one);
-    std::ranges::stable_sort(by_id, {}, &terms_write::row::id);
-    if ((!std::ranges::all_of(by_id, [&](auto const* one) { return take(*one); }) || is_damaged()) && !file_.failed_) {
+    if ((!std::ranges::all_of(w.rows, take) || is_damaged()) && !file_.failed_) {
         drop(w.index);
         return {store_errc::object_damaged};
     }

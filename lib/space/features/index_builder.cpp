@@ -152,13 +152,18 @@ void index_builder::take(list_page const& rows, std::int64_t last) {
     auto const& setup = space_.context.setup;
     bool const is_long = run_.rows.size() >= std::max<std::uint64_t>(setup.thresholds.index_run_objects, terms() / 4) ||
                          run_bytes_ >= std::min(run_bytes_max, setup.memory_bytes / 16);
-    is_long || last == std::int64_t(hash_max) ? write_run() : read_page();
+    if (!is_long && last != std::int64_t(hash_max)) return read_page();
+    std::ranges::stable_sort(run_.rows, std::greater(), &terms_write::row::id);
+    write_run();
 }
 
+/// In the order of the file, and a slice at a time, so that a commit waits for one slice at most.
 void index_builder::write_run() {
     auto const written = [this](write_result const& r) {
         if (r.error == store_errc::object_damaged) found_damage();
         if (r.error) return r.error == store_errc::object_damaged ? end() : fail(r.error);
+        if (rare_path<"index: a run has several slices">(!run_.rows.empty()))
+            return may_write() ? write_run() : fail({});
         info_ = space_.file->index(id());
         // After a failure of the file, or damage, the index is not where this pass has left it.
         if (!info_ || (pass_ == pass::build && info_->built_to != read_to_)) return end();
@@ -166,9 +171,13 @@ void index_builder::write_run() {
             return begin(pass_, read_to_);
         pass_ == pass::check ? audit(true) : end();
     };
-    if (pass_ == pass::build) run_.built_to = read_to_;
     if (pass_ != pass::build && run_.rows.empty()) return written({});
-    space_.file.write(std::exchange(run_, {}), in_this_pass(written));
+    terms_write slice{run_.index, {}, run_.built_from, -1, run_.checks, run_.version};
+    auto const terms_max = 16 * space_.context.setup.thresholds.index_page_objects;
+    for (std::size_t terms = 0; !run_.rows.empty() && terms < terms_max; run_.rows.pop_back())
+        terms += 1 + slice.rows.emplace_back(std::move(run_.rows.back())).terms.values.size();
+    if (pass_ == pass::build && run_.rows.empty()) slice.built_to = read_to_;
+    space_.file.write(std::move(slice), in_this_pass(written));
 }
 
 void index_builder::audit(bool begins) {

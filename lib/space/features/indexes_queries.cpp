@@ -137,9 +137,9 @@ void indexes::answer(field_index& x, bool is_between_turns) {
     }
     if (x.is == field_index::whole)
         std::erase_if(x.waiting, [&](auto const& q) { return is_due(q) && deliver(q, page_now(x, q->range)); });
-    else if (!is_between_turns || !x.stored.prepare() || x.stored.send_some())
+    else if (!is_between_turns || !x.stored.prepare())
         answer_soon(x);
-    else
+    else if (!x.stored.send_some([this, &x] { answer_soon(x); }))
         for (auto const& q : x.waiting)
             if (is_due(q)) ask_file(x, q);
     wake();

@@ -8,6 +8,7 @@ void stored_index::begin_anew() {
     is_following_ = false;
     is_first_ = true;
     unsent_ = {};
+    left_for_steps_.reset();
     sent_sets_.clear();
     patched_ms_ = std::numeric_limits<std::int64_t>::min();
 }
@@ -19,34 +20,54 @@ bool stored_index::prepare() {
     return std::ranges::none_of(unsent_, [](object const* o) { return o->in_turn; });
 }
 
-bool stored_index::send_some() {
-    auto const at_once = 8 * space_.context.setup.thresholds.index_page_objects;
-    if (!rare_path<"index: patches are sent in steps">(unsent_.size() > at_once)) return false;
+/// Changes may come faster than steps send them, so the steps end after twice as many objects as they began with.
+bool stored_index::send_some(std::function<void()> const& then) {
+    if (is_sending_) return true;
+    auto const at_once = space_.context.setup.thresholds.index_page_objects;
+    if (!left_for_steps_) left_for_steps_ = 2 * unsent_.size();
+    if (!rare_path<"index: patches are sent in steps">(unsent_.size() > at_once && *left_for_steps_)) return false;
     std::vector<std::pair<std::uint64_t, object const*>> first;
     first.reserve(unsent_.size());
     for (auto const* const o : unsent_) first.emplace_back(o->hash, o);
-    std::ranges::nth_element(first, first.begin() + std::ptrdiff_t(at_once));
-    auto rest = std::exchange(unsent_, {});
-    for (auto const& [hash, o] : std::span(first).first(at_once)) rest.erase(o), unsent_.insert(o);
-    space_.file->read_index(request({}), [](auto, auto const&) {});
-    unsent_ = std::move(rest);
+    auto const count = std::min(first.size(), 8 * at_once);
+    std::ranges::partial_sort(first, first.begin() + std::ptrdiff_t(count));
+    auto step = empty_request({});
+    for (std::size_t terms = 0; step.patches.size() < count && terms < 16 * at_once;) {
+        auto const& o = *first[step.patches.size()].second;
+        unsent_.erase(&o);
+        terms += 1 + step.patches.emplace_back(patch_of(o)).terms.values.size();
+    }
+    *left_for_steps_ -= std::min(*left_for_steps_, step.patches.size());
+    is_sending_ = true;
+    space_.file->read_index(std::move(step), space_.file.answer([this, then](auto, auto const&) {
+        is_sending_ = false;
+        then();
+    }));
     return true;
 }
 
-index_read stored_index::request(question wants) {
+index_read stored_index::empty_request(question wants) {
     auto const& context = space_.context;
     index_read made{builder_.id(), std::move(wants), type_.name, context.now_ms()};
     patched_ms_ = std::max(patched_ms_, made.now_ms);
     made.replaces_patches = std::exchange(is_first_, false);
     made.doubtful_bytes_max = context.setup.memory_bytes / 2;
+    return made;
+}
+
+index_patch stored_index::patch_of(object const& o) {
+    bool const is_final = !o.saving().is_dirty() && o.saving().queued_writes() <= 1;
+    index_patch made{o.hash, o.key, is_final ? 0 : version_, {}};
+    is_final ? sent_sets_.forget(o.key) : void(made.changes = sent_sets_.follow(o));
+    if (!made.changes) read_terms(shape_, o, made.terms);
+    return made;
+}
+
+index_read stored_index::request(question wants) {
+    auto made = empty_request(std::move(wants));
+    left_for_steps_.reset();
     made.patches.reserve(unsent_.size());
-    for (auto const* const o : std::exchange(unsent_, {})) {
-        bool const is_final = !o->saving().is_dirty() && o->saving().queued_writes() <= 1;
-        made.patches.push_back({o->hash, o->key, is_final ? 0 : version_, {}});
-        auto& patch = made.patches.back();
-        is_final ? sent_sets_.forget(o->key) : void(patch.changes = sent_sets_.follow(*o));
-        if (!patch.changes) read_terms(shape_, *o, patch.terms);
-    }
+    for (auto const* const o : std::exchange(unsent_, {})) made.patches.push_back(patch_of(*o));
     rare_path<"index: a request brings patches">(!made.patches.empty());
     // This is the order of the file. It also makes a simulation independent of addresses.
     std::ranges::sort(made.patches, {}, [](index_patch const& p) { return std::tie(p.hash, p.key); });

@@ -36,8 +36,9 @@ public:
 
     /// Call it before each request. False if a changed object has changes of the running turn.
     bool prepare();
-    /// After prepare(): if there are too many patches for one step, it sends some, and returns true.
-    bool send_some();
+    /// After prepare(): if there are too many patches for one request, it sends some, and returns true. `then` is
+    /// called when the store has taken them, so a commit waits for one step at most.
+    bool send_some(std::function<void()> const& then);
     void ask(question wants, answer_handler done);
     std::optional<index_answer> ask_and_wait(question wants);
     /// Loads the objects that the store needs, and sends their patches. `done` gets false if a load has failed.
@@ -52,10 +53,13 @@ private:
     std::uint64_t& version_;
     boost::unordered_flat_set<object const*> unsent_;
     set_follower sent_sets_{shape_, space_.context.setup.thresholds.index_set_elements};
-    bool is_following_ = false, is_first_ = true;
+    bool is_following_ = false, is_first_ = true, is_sending_ = false;
+    std::optional<std::size_t> left_for_steps_; // objects that may still be sent ahead of the next request
     std::size_t loads_ = 0;
     std::int64_t patched_ms_ = std::numeric_limits<std::int64_t>::min();
 
+    index_read empty_request(question wants);
+    index_patch patch_of(object const& o);
     index_read request(question wants);
 };
 

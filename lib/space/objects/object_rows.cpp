@@ -16,10 +16,16 @@ void object_rows::note_queued(std::int64_t ends_ms) {
     context_.observer().row_queued(ends_ms);
 }
 
+/// A row with many terms takes the store as long as several rows, so it counts as several writes.
 void object_rows::write(store_write write, std::int64_t ends_ms, write_handler then) {
+    constexpr std::size_t usual_term_bytes = 64, bytes_for_a_write = 4;
+    auto const* const state = std::get_if<state_write>(&write);
+    auto const term_bytes = std::max(state ? state->terms.bytes.size() : 0, usual_term_bytes);
+    auto const further = std::min((term_bytes - usual_term_bytes) / bytes_for_a_write, writes_wanted);
+    writes_ += further;
     note_queued(ends_ms);
-    file_.write(std::move(write), [this, then = std::move(then)](write_result const& r) {
-        write_is_answered();
+    file_.write(std::move(write), [this, further, then = std::move(then)](write_result const& r) {
+        for (std::size_t k = 0; k <= further; ++k) write_is_answered();
         then(r);
     });
 }
