@@ -90,7 +90,7 @@ pinned threaded_space::fetch(named_type type, std::string_view key, bool needed)
     auto const finding = [&] {
         return rules::unless_missing(rules::get(in_transaction(at, scope_for(type.home)), type.ops, std::string(key)));
     };
-    return checked(at.result(finding, freeze_one));
+    return checked(at.result(finding, freeze_one, {.uses_disk = true}));
 }
 
 pinned threaded_space::fetch(named_type type, std::size_t offset, std::string value, bool needed) const {
@@ -99,13 +99,14 @@ pinned threaded_space::fetch(named_type type, std::size_t offset, std::string va
                                   type.ops.at_offset(offset).name, std::move(value));
         return needed ? std::move(getting) : rules::unless_missing(std::move(getting));
     };
-    return node_->result(finding, freeze_one);
+    return node_->result(finding, freeze_one, {.uses_disk = true});
 }
 
 std::vector<pinned> threaded_space::load(named_type type, std::vector<std::string> keys) const {
     if (!node_->is_in_atomic(in_))
         return node_->result(
-            [&] { return rules::load(in_transaction(*node_, scope_for(type.home)), type.ops, std::move(keys)); });
+            [&] { return rules::load(in_transaction(*node_, scope_for(type.home)), type.ops, std::move(keys)); },
+            std::identity(), {.uses_disk = true});
     std::vector<pinned> all;
     all.reserve(keys.size());
     for (auto const& key : keys) all.push_back(fetch(type, key, false));

@@ -35,6 +35,7 @@ int sorted_table::open() {
 }
 
 void sorted_table::create() {
+    forget_blocks();
     file_.run(("DROP TABLE IF EXISTS " + name_).c_str());
     file_.run(("CREATE TABLE " + name_ + "(id INTEGER PRIMARY KEY, sum INT, bytes BLOB)").c_str());
     if (!file_.has_failed()) file_.checked(open());
@@ -109,7 +110,7 @@ void sorted_table::remove(directory::iterator it) {
 // ---- reading
 
 sorted_table::block_bytes sorted_table::read(block const& b) {
-    if (last_read_.first == b.id) return last_read_.second;
+    if (auto const it = cached_.find(b.id); it != cached_.end()) return it->second;
     auto const read_once = [&]() -> block_bytes {
         if (!b.size) return std::make_shared<std::string const>();
         store_statement::use q(get_);
@@ -118,12 +119,31 @@ sorted_table::block_bytes sorted_table::read(block const& b) {
     };
     auto found = read_once();
     if (!found && file_.forget_pages()) found = read_once();
-    found ? void(last_read_ = {b.id, found}) : void(is_damaged_ = !file_.has_failed());
-    return found;
+    if (!found) {
+        is_damaged_ = !file_.has_failed();
+        return nullptr;
+    }
+    if (rare_path<"sorted table: its cache is full">(waiting_bytes_ + cached_bytes_ + b.size > memory_bytes_))
+        forget_blocks();
+    cached_bytes_ += b.size;
+    return cached_[b.id] = std::move(found);
+}
+
+void sorted_table::forget_block(std::int64_t id) {
+    auto const it = cached_.find(id);
+    if (it == cached_.end()) return;
+    cached_bytes_ -= it->second->size();
+    cached_.erase(it);
+}
+
+void sorted_table::forget_blocks() {
+    cached_.clear();
+    cached_bytes_ = 0;
 }
 
 bool sorted_table::is_sound() {
     if (!is_usable()) return false;
+    forget_blocks();
     std::map<std::int64_t, block const*> in_file_order;
     for (auto const& [fence, b] : blocks_) in_file_order[b.id] = &b;
     return std::ranges::all_of(in_file_order, [this](auto const& one) { return read(*one.second) != nullptr; });
@@ -220,7 +240,7 @@ void sorted_table::rewrite(directory::iterator it) {
 }
 
 void sorted_table::write_block(bytes_view fence, std::int64_t id, bytes_view bytes) {
-    last_read_ = {};
+    forget_block(id);
     file_.step(store_statement::use(put_).bind(1, id).bind_null(2).bind(3, bytes));
     block made{id, bytes.size(), sum_of_table_row(id, bytes)};
     record(fence, made);
@@ -237,6 +257,7 @@ void sorted_table::record(bytes_view fence, block const& b) {
 }
 
 void sorted_table::drop_block(directory::iterator it) {
+    forget_block(it->second.id);
     file_.step(store_statement::use(erase_).bind(1, it->second.id));
     records_.u8(std::uint8_t(journal_record::removal));
     records_.bytes(it->first);
@@ -318,7 +339,7 @@ void sorted_table::rolled_back() {
     if (!std::exchange(is_changed_, false)) return;
     if (replaces_journal_ || replaced_bytes_) postponed_to = 2 * std::max(journal_bytes_, replaced_bytes_);
     blocks_.clear();
-    last_read_ = {};
+    forget_blocks();
     records_ = {};
     replaces_journal_ = false;
     replaced_bytes_ = 0;

@@ -15,14 +15,16 @@
 // A block has the keys from its fence up to the next fence. Record 1 sets a block, and record 2 removes one. When the
 // journal has doubled, it is replaced by one record for each block. It names each block with its checksum, so no damage
 // can hide an entry.
-// Size     The waiting changes take at most `memory_bytes`; near that limit, blocks are written sooner. Each block
-//          takes 150 bytes and its fence. Beyond 32,768 blocks, the blocks grow instead.
+// Size     The waiting changes take at most `memory_bytes`; near that limit, blocks are written sooner. What they
+//          leave of it caches the blocks that were read. Each block takes 150 bytes and its fence. Beyond 32,768
+//          blocks, the blocks grow instead.
 // Errors   An error of SQLite fails the transaction, or breaks the file. After that, and once is_damaged(), the table
 //          ignores changes, and its answers mean nothing.
 // Threads  Only the thread that uses the store_file. Private to lib/store/.
 #pragma once
 #include "sorted_block.hpp"
 #include "store_connection.hpp"
+#include <boost/unordered/unordered_flat_map.hpp>
 #include <map>
 #include <memory>
 
@@ -82,7 +84,8 @@ private:
     std::int64_t next_block_ = 0, journal_end_ = 1;
     std::size_t journal_bytes_ = 0, added_bytes_ = 0; // all, and those since it was replaced
     bool is_damaged_ = false;
-    std::pair<std::int64_t, block_bytes> last_read_;
+    boost::unordered_flat_map<std::int64_t, block_bytes> cached_; // by id
+    std::size_t cached_bytes_ = 0;
     // ---- of the running transaction
     encoder records_;
     bool is_changed_ = false, replaces_journal_ = false;
@@ -96,6 +99,8 @@ private:
     void remove(directory::iterator it);
     /// Null if it cannot be read.
     block_bytes read(block const& b);
+    void forget_block(std::int64_t id);
+    void forget_blocks();
 
     std::size_t full_block_bytes() const;
     std::size_t short_journal_bytes() const;

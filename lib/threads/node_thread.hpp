@@ -17,7 +17,7 @@ namespace dunlin::blocking {
 class ending;
 
 struct wait_terms {
-    bool uses_disk = false;     // the calling thread may commit, rather than wake the store's
+    bool uses_disk = false;     // the calling thread may read and commit, rather than wake the store's
     bool outlasts_stop = false; // it ends by itself, so stop() does not cancel it
     bool is_marked = false;     // calls of the raw node in it join the transaction of this thread
     bool is_change = false;     // it throws if the change is not kept
