@@ -195,6 +195,64 @@ awaitable<flight::version> attempt::fetch(query_scope in, std::string type, std:
     co_return take(*from, std::move(*found));
 }
 
+/// Null unless this run has read the object before.
+attempt::copy* attempt::known_copy(query_scope const& in, std::string const& type, struct_ops const* declared,
+                                   std::string const& key, std::uint64_t name) {
+    auto const it = copies_.find(name);
+    if (it == copies_.end()) return nullptr;
+    auto const& one = it->second;
+    if (!declared || one->type.ops == declared || one->type.ops->has_layout_of(*declared)) return &it->second;
+    if (auto const all = changes_.find(one->class_name);
+        all != changes_.end() && std::ranges::count(all->second.all(), one.operator->()))
+        throw_bad_struct("two structs of this program have the public name '" + type + "'");
+    auto const state = one->state();
+    one->close();
+    return &adopt(in, type, declared, key, state);
+}
+
+/// `sent`: the undecided commit whose result it is.
+attempt::copy& attempt::read_copy(query_scope const& in, std::string const& type, struct_ops const* declared,
+                                  std::string const& key, std::uint64_t name, flight::version const& found,
+                                  std::shared_ptr<flight> const& sent) {
+    count_read();
+    auto& from = *space_of(in, key);
+    note_read(name, type, sent ? sent->id : 0);
+    if (rare_path<"commit: it follows an undecided one">(sent != nullptr)) followed_.push_back(sent);
+    if (from.common && *from.common != found.common) lose({loss::cause::commit, name});
+    from.common = found.common;
+    return adopt(in, type, declared, key, sent ? private_copy::of(found.copy).state() : found.state);
+}
+
+bool attempt::must_queue_for(std::uint64_t name) const {
+    return seen_.reads.empty() && !terms_.turn && terms_.with_flights != manner::ignores && shared_->has_line(name);
+}
+
+std::shared_ptr<flight> attempt::flight_to(std::uint64_t name) const {
+    return terms_.with_flights == manner::ignores ? nullptr : shared_->writing(name);
+}
+
+bool attempt::is_unchanged_since(std::uint64_t name, std::uint64_t position) const {
+    std::array<deciding::read_name, 1> const own{{{name}}};
+    return shared_->feed->window().check(own, position).is == standing_of_reads::current;
+}
+
+pinned attempt::copy_at_once(query_scope const& in, struct_ops const& type, std::string const& key) {
+    if (terms_.report || !erased_.empty() || in.shards() || in.in().body()->context().setup.is_shard ||
+        in.executor() != executor() || !is_at_node_of(in.in()) || &type == &struct_of<kept_result>())
+        return {};
+    auto const name = name_in(place_of(in), type.name(), 'o', key);
+    if (must_queue_for(name)) return {};
+    in.storage().declare(in, type);
+    advance();
+    if (auto const* const known = known_copy(in, type.name(), &type, key, name)) return known->object;
+    if (flight_to(name) || !is_unchanged_since(name, seen_.position)) return {};
+    auto const from = space_of(in, key);
+    fetch_request const r{seen_.position, type.name(), key, shared_->spaces[from->name].lines};
+    auto found = fetch_at_once(in.in(), *shared_->feed, r);
+    if (!rare_path<"commit: a read needs no wait">(found.has_value())) return {};
+    return read_copy(in, type.name(), &type, key, name, take(*from, std::move(*found)), nullptr).object;
+}
+
 awaitable<attempt::copy*> attempt::copy_of(query_scope in, std::string type, struct_ops const* declared,
                                            std::string key) {
     constexpr int fetches_max = 3;
@@ -211,27 +269,16 @@ awaitable<attempt::copy*> attempt::copy_of(query_scope in, std::string type, str
         advance();
         co_return &adopt(in, type, declared, key, old.state);
     }
-    if (seen_.reads.empty() && !terms_.turn && terms_.with_flights != manner::ignores && shared_->has_line(name)) {
+    if (must_queue_for(name)) {
         if (terms_.shares_thread) lose({loss::cause::line, name});
         terms_.turn = co_await shared_->take_turn(name, terms_.deadline);
     }
 
     std::optional<flight::version> found;
-    std::array<deciding::read_name, 1> const own{{{name}}};
     for (std::uint64_t fetches = 0, fetched_at = 0;;) {
         advance();
-        if (auto const it = copies_.find(name); it != copies_.end()) {
-            auto const& one = it->second;
-            if (!declared || one->type.ops == declared || one->type.ops->has_layout_of(*declared))
-                co_return &it->second;
-            if (auto const all = changes_.find(one->class_name);
-                all != changes_.end() && std::ranges::count(all->second.all(), one.operator->()))
-                throw_bad_struct("two structs of this program have the public name '" + type + "'");
-            auto const state = one->state();
-            one->close();
-            co_return &adopt(in, type, declared, key, state);
-        }
-        auto const sent = terms_.with_flights == manner::ignores ? nullptr : shared_->writing(name);
+        if (auto* const known = known_copy(in, type, declared, key, name)) co_return known;
+        auto const sent = flight_to(name);
         if (sent && (terms_.with_flights == manner::waits || sent->objects.at(name).copy.is_empty())) {
             auto const has_ended = [&] { return sent->at != flight::stage::sent; };
             bool const is_decided = co_await shared_->feed->until(has_ended, terms_.deadline);
@@ -239,21 +286,15 @@ awaitable<attempt::copy*> attempt::copy_of(query_scope in, std::string type, str
             note_read(name, type);
             lose({loss::cause::own_flight, name});
         }
-        bool const is_current =
-            found && shared_->feed->window().check(own, fetched_at).is == standing_of_reads::current;
-        if (!sent && !is_current && ++fetches <= fetches_max) {
-            fetched_at = seen_.position;
-            found = co_await fetch(in, type, key);
-            continue;
+        if (sent) co_return &read_copy(in, type, declared, key, name, sent->objects.at(name), sent);
+        if (found && is_unchanged_since(name, fetched_at))
+            co_return &read_copy(in, type, declared, key, name, *found, nullptr);
+        if (++fetches > fetches_max) {
+            note_read(name, type);
+            lose({loss::cause::commit, name});
         }
-        count_read();
-        auto& from = *space_of(in, key);
-        note_read(name, type, sent ? sent->id : 0);
-        if (rare_path<"commit: it follows an undecided one">(sent != nullptr))
-            found = followed_.emplace_back(sent)->objects.at(name);
-        if ((!sent && !is_current) || (from.common && *from.common != found->common)) lose({loss::cause::commit, name});
-        from.common = found->common;
-        co_return &adopt(in, type, declared, key, sent ? private_copy::of(found->copy).state() : found->state);
+        fetched_at = seen_.position;
+        found = co_await fetch(in, type, key);
     }
 }
 
@@ -270,8 +311,11 @@ awaitable<pinned> attempt::open_copy(query_scope in, struct_ops const& type, std
 awaitable<pinned> attempt::find(query_scope in, struct_ops const& type, std::string key) {
     if (auto const* const own = type.is_transactional() ? nullptr : own_ordinary(in, type.name(), key))
         co_return own->object.exists() ? own->object : pinned();
-    auto finding = type.is_transactional() ? open_copy(in, type, key) : in.storage().find(in, type, key);
-    auto const found = co_await std::move(finding);
+    auto found = type.is_transactional() ? copy_at_once(in, type, key) : pinned();
+    if (found.is_empty()) {
+        auto finding = type.is_transactional() ? open_copy(in, type, key) : in.storage().find(in, type, key);
+        found = co_await std::move(finding);
+    }
     if (found.is_empty() || !found.exists()) co_return pinned();
     co_return type.is_transactional() ? found : snapshot_or_nothing(found);
 }

@@ -68,6 +68,8 @@ public:
     /// Without a struct, the copy has only the fields of the schema.
     awaitable<copy*> copy_of(query_scope in, std::string type, struct_ops const* declared, std::string key);
     awaitable<pinned> open_copy(query_scope in, struct_ops const& type, std::string key) override;
+    /// Like open_copy(), but empty if that would have to wait.
+    pinned copy_at_once(query_scope const& in, struct_ops const& type, std::string const& key);
     awaitable<pinned> find(query_scope in, struct_ops const& type, std::string key) override;
     awaitable<std::vector<pinned>> load(query_scope in, struct_ops const& type,
                                         std::vector<std::string> keys) override {
@@ -200,6 +202,13 @@ private:
                      std::string const& state);
     copy& adopt(query_scope const& in, std::string const& type, struct_ops const* declared, std::string const& key,
                 std::string const& state);
+    copy* known_copy(query_scope const& in, std::string const& type, struct_ops const* declared, std::string const& key,
+                     std::uint64_t name);
+    copy& read_copy(query_scope const& in, std::string const& type, struct_ops const* declared, std::string const& key,
+                    std::uint64_t name, flight::version const& found, std::shared_ptr<flight> const& sent);
+    bool must_queue_for(std::uint64_t name) const;
+    std::shared_ptr<flight> flight_to(std::uint64_t name) const;
+    bool is_unchanged_since(std::uint64_t name, std::uint64_t position) const;
     flight::version take(copied_space const& from, fetched_object found);
     awaitable<flight::version> fetch(query_scope in, std::string type, std::string key);
 

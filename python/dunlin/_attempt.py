@@ -34,7 +34,6 @@ class Attempt(bytearray):
         self.wanted = wanted  # None unless the transaction is awaited
         self.call: _native.Call | None = call
         self.copies: dict[_native.Field, _native.Field] = {}  # of the objects that were opened outside
-        self.fetched: set[_native.Field] = set()  # some of the copies that it has fetched itself, for speed
         self.replaced: set[int] = set()  # the identities of the collections that it has assigned
         self.refusal: Error | None = None  # ends the transaction, even if its function catches an exception
         self.open_parts = self._changes = 0

@@ -59,7 +59,7 @@ from ._references import Later, Ref, ref_to, typed_key
 from ._secrets import MARKER, refuse_marker
 from ._snapshot import are_equal
 from ._table import Table, unreadable
-from ._transactional import InTransactions, redirect_fields, stands_for_itself
+from ._transactional import InTransactions, redirect_fields
 from ._tree import Tree, TreeForm
 from ._values import (
     FIELD_MARKS,
@@ -163,19 +163,9 @@ class _SetMember(_Member):
 
 
 class _TransactionalMember(_Member):
-    """The native descriptors would read past the property that gives the private copy."""
+    """It can be assigned only in a transaction, in which `_field` gives the private copy."""
 
-    __slots__ = ("_read_directly",)
-
-    def __init__(self, name: str, form: Form, direct: "_ValueMember | None") -> None:
-        """`direct` reads an object that stands for no other one."""
-        super().__init__(name, form)
-        self._read_directly = direct.__get__ if direct else None
-
-    def __get__(self, instance: "Object | None", owner: type | None = None) -> Any:
-        if self._read_directly and instance is not None and stands_for_itself(instance):
-            return self._read_directly(instance)
-        return _Member.__get__(self, instance, owner)
+    __slots__ = ()
 
     def __set__(self, instance: "Object", value: object) -> None:
         if not running():
@@ -188,13 +178,13 @@ class _TransactionalMember(_Member):
 
 
 class _ValueMember(_native.ValueMember):
-    """Its base reads it, with `from_native`. It calls `read` for a copy of an object, and for a Ref outside of `main`."""
+    """Its base reads it, with `from_native`. It calls `read` for a copy of an object, for one that stands for a private copy, and for a Ref outside of `main`."""
 
     __slots__ = ("_general", "from_native", "read")
 
     def __init__(self, of: "type[Object]", name: str, form: ValueForm) -> None:
         super().__init__(type_of(of), name, form.watched.codec.is_constant, name in of._dunlin_referring)
-        self._general = _Member(name, form)
+        self._general = (_TransactionalMember if of._dunlin_transactional else _Member)(name, form)
         self.from_native = form.watched.shortest_from_native()
         self.read = self._general.__get__
 
@@ -343,16 +333,15 @@ class Object(View, metaclass=_ObjectClass):
         if cls._type:
             cls._dunlin_table = Table(cls)
         for field, form in cls._forms.items():
-            is_value = isinstance(form, ValueForm) and not (form.codec and form.codec.has_validator)
-            if cls._dunlin_transactional and not cls._dunlin_declared[field].convert:
-                direct = _ValueMember(cls, field, form) if isinstance(form, ValueForm) and is_value else None
-                setattr(cls, field, _TransactionalMember(field, form, direct))
+            converts = cls._dunlin_declared[field].convert
+            if isinstance(form, ValueForm) and not converts and not (form.codec and form.codec.has_validator):
+                setattr(cls, field, _ValueMember(cls, field, form))
+            elif cls._dunlin_transactional and not converts:
+                setattr(cls, field, _TransactionalMember(field, form))
             elif isinstance(form, CounterForm):
                 setattr(cls, field, _CounterMember(type_of(cls), field))
-            elif cls._dunlin_declared[field].convert:
+            elif converts:
                 setattr(cls, field, _ConvertedMember(field, form, cls._dunlin_declared[field]))
-            elif isinstance(form, ValueForm) and is_value:
-                setattr(cls, field, _ValueMember(cls, field, form))
             elif isinstance(form, SetForm) and not form.has_secret:
                 setattr(cls, field, _SetMember(field, form))
             else:

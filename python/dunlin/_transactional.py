@@ -16,7 +16,6 @@ from ._transactions import atransact, transact
 from ._waiting import Steps, await_, wait
 
 Stored: TypeAlias = Any  # an Object, whose module needs this one
-_FETCHED_MAX = 1000
 _CONTAINERS = (list, deque, set, bytearray, dict, defaultdict, OrderedDict, Counter)  # other subclasses may be views
 _ELEMENTS_MAX = 1_000_000  # of an iterator, which may have no end
 
@@ -43,26 +42,15 @@ def _copy_of(of: Stored) -> Steps[_native.Field]:
     return copy
 
 
-def stands_for_itself(of: Stored) -> bool:
-    """Quick, but it may miss a copy that the transaction has not used yet."""
-    attempt = running()
-    return not attempt or of._dunlin_own_field in attempt.fetched
-
-
 def _present_field(of: Stored) -> _native.Field:
     own: _native.Field = of._dunlin_own_field
     if not (attempt := running()):
         return own
     if copy := attempt.copies.get(own):
         return copy
-    if own in attempt.fetched or not isinstance(own, _native.Field) or is_kept_frozen(of):
+    if not isinstance(own, _native.Field) or _native.is_open_copy(own) or is_kept_frozen(of):
         return own
-    if not _native.is_open_copy(own):
-        return _fetch(attempt, of)
-    if len(attempt.fetched) == _FETCHED_MAX:
-        attempt.fetched.clear()
-    attempt.fetched.add(own)
-    return own
+    return _fetch(attempt, of)
 
 
 def _fetch(attempt: Attempt, of: Stored) -> _native.Field:

@@ -131,6 +131,8 @@ static nb::object open_mark(PyObject* variable) {
     return found && PyByteArray_Check(found) && PyByteArray_Size(found) ? mark : nb::object();
 }
 
+bool engine::runs_transaction() { return transaction_mark && open_mark(transaction_mark).is_valid(); }
+
 void engine::mark_transaction(function_view<bool()> is_part) {
     auto const mark = open_mark(transaction_mark);
     if (!mark.is_valid()) return;

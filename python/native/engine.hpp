@@ -82,6 +82,7 @@ public:
     /// If the caller is in a transaction (python/dunlin/_attempt.py), notes a change that is part of it, and refuses
     /// any other. Call it without the lock.
     static void mark_transaction(function_view<bool()> is_part);
+    static bool runs_transaction();
     static inline constinit std::atomic<PyObject*> transaction_mark = nullptr; // a ContextVar, from the first on
     /// How often Python has changed fields, and taken the lock.
     std::uint64_t count_changes();

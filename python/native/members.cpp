@@ -122,6 +122,10 @@ nb::object key_of(any_field const& f) {
     return read_once(f, nullptr, 1, [&](bool&) { return from_value('s', f.get().key()); });
 }
 
+bool is_open_copy(any_field const& f) {
+    return f.get().is_frozen() && f.read([](dynamic_field const& d) { return d.is_in_transaction(); });
+}
+
 nb::object read_count(any_field const& f, field_form::member const* inside) {
     auto const [value, name] = f.read([&](dynamic_field const& d) {
         auto const count = d.view<counter>(inside).value();
@@ -133,7 +137,7 @@ nb::object read_count(any_field const& f, field_form::member const* inside) {
 
 void store_count(any_field const& f, field_form::member const* inside, nb::handle count) {
     // A transaction has no concurrent additions, so it may assign any number.
-    bool const assigns = f.get().is_frozen() && f.read([](dynamic_field const& d) { return d.is_in_transaction(); });
+    bool const assigns = is_open_copy(f);
     auto const assigned = assigns ? to_value('i', count).as<std::int64_t>() : 0;
     f.change([&](dynamic_field const& d) {
         if (inside && !d.exists()) d[*inside].require_first_values();
@@ -154,7 +158,7 @@ struct counter_member {
 struct value_member {
     field_form::member const* member;
     std::uint64_t reader = 0; // see kept_value; 0 if its values can change
-    bool has_references = false;
+    bool has_references = false, is_transactional = false;
 };
 
 [[noreturn]] void throw_foreign() { throw nb::type_error("this object does not come from a node"); }
@@ -236,7 +240,10 @@ PyObject* get_value(PyObject* self, PyObject* instance, PyObject*) {
         auto const object = field_slot.get(instance);
         auto const* const member = member_of<value_member>(self);
         auto const* const f = field_with(object, member);
-        if (!f || (nb::inst_ptr<value_member>(self)->has_references && !home_of(instance).is(main_name)))
+        auto const& own = *nb::inst_ptr<value_member>(self);
+        // In a transaction, an object that was opened outside stands for its private copy.
+        if (!f || (own.is_transactional && engine::runs_transaction() && !is_open_copy(*f)) ||
+            (own.has_references && !home_of(instance).is(main_name)))
             return nb::handle(self).attr("read")(nb::handle(instance)).release().ptr();
         auto const make = [&](bool& keeps) {
             encoder bytes;
@@ -251,7 +258,7 @@ PyObject* get_value(PyObject* self, PyObject* instance, PyObject*) {
                     !(is_free_threaded && from_native.is_none());
             return from_native.is_none() ? native : from_native(native);
         };
-        return read_once(*f, member, nb::inst_ptr<value_member>(self)->reader, make).release().ptr();
+        return read_once(*f, member, own.reader, make).release().ptr();
     } catch (...) { return raise_in_python(), nullptr; }
 }
 
@@ -262,7 +269,8 @@ void make_counter_member(counter_member* self, dynamic_type const& type, std::st
 void make_value_member(value_member* self, dynamic_type const& type, std::string const& name, bool is_constant,
                        bool has_references) {
     static constinit std::atomic<std::uint64_t> last_reader = 1;
-    new (self) value_member{&type.form().at(name), is_constant ? ++last_reader : 0, has_references};
+    new (self) value_member{&type.form().at(name), is_constant ? ++last_reader : 0, has_references,
+                            static_cast<struct_ops const&>(type).is_transactional()};
 }
 
 /// Otherwise all threads that use it would count its references in one word of memory.

@@ -14,6 +14,9 @@ std::optional<any_field> field_from(nb::handle space, nb::handle instance);
 
 /// Gives a list.
 for_python later_fields(std::vector<any_field> all);
+/// True for a private copy of a transaction that has not ended.
+bool is_open_copy(any_field const& f);
+
 nb::object key_of(any_field const& f);
 
 /// For a counter, or with `inside` for that member of a struct.

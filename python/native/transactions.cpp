@@ -1,5 +1,6 @@
 // Transactions: the steps of lib/transact/call.hpp. rules.cpp has the reads and writes of a Scope.
 #include "bindings.hpp"
+#include "members.hpp"
 #include "states.hpp"
 #include <boost/asio/co_spawn.hpp>
 #include <dunlin/dunlin.hpp>
@@ -23,6 +24,17 @@ awaitable<pinned> copy_with_life(query_scope in, dynamic_type type, std::string 
     auto copy = co_await static_cast<transacting::attempt&>(in.place()).open_copy(in, type, key);
     if (life && copy.exists() && object_in(copy).life() != *life) throw_not_found(type.name(), key);
     co_return copy;
+}
+
+/// For get(): None unless the object exists, and its copy needs no wait.
+nb::object existing_copy(any_scope const& s, nb::type_object const& cls, dynamic_type type, std::string const& key,
+                         nb::handle space) {
+    std::optional<any_field> found;
+    if (engine::access const locked(s.its_engine()); !locked.is_in_atomic() && rules::can_be_key(key)) {
+        auto copy = static_cast<transacting::attempt&>(s.get().place()).copy_at_once(s.get(), type, key);
+        if (!copy.is_empty() && copy.exists()) found = s.with(dynamic_field(std::move(copy), type.form()));
+    }
+    return found ? make_instance(cls, std::move(*found), nb::make_tuple(space, 0)) : nb::none();
 }
 
 template <class T> void bind_place(nb::module_& m, nb::class_<any_call>& calls) {
@@ -84,6 +96,7 @@ void bind_transactions(nb::module_& m) {
              [](any_scope const& s, dynamic_type type) {
                  return s.read([&](query_scope const& in) { return s.with(dynamic_query(in, type)); });
              })
+        .def("existing", existing_copy)
         .def(
             "copy_of",
             [](any_scope const& s, dynamic_type type, std::string const& key, std::optional<std::uint64_t> life) {
@@ -94,9 +107,7 @@ void bind_transactions(nb::module_& m) {
             },
             nb::arg(), nb::arg(), nb::arg().none());
     bind_calls(m);
-    m.def("is_open_copy", [](any_field const& f) {
-        return f.get().is_frozen() && f.read([](dynamic_field const& d) { return d.is_in_transaction(); });
-    });
+    m.def("is_open_copy", is_open_copy);
     m.def("mark_transactions_in", [](nb::object variable) { engine::transaction_mark = variable.release().ptr(); });
 }
 
