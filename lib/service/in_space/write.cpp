@@ -387,6 +387,26 @@ write_results create_without_rules(space const& in, std::span<write_request cons
     } catch (...) { all.push_back({.failure = std::current_exception()}); }
     return all;
 }
+
+bool sets_plain_values(write_request const& r) {
+    auto const* const values = r.as<draft>();
+    return r.action == write_action::update && values &&
+           std::ranges::none_of(values->fields, [](auto const& one) { return one.first->form->is_guarded; });
+}
+
+/// Such values need no trial, so the rows are one atomic. If one fails, nothing is changed, and the result is empty.
+write_results update_without_rules(space const& in, std::span<write_request const> rows) {
+    write_results all;
+    try {
+        auto const made = in.atomic([&] {
+            all = in_space::write_in_atomic(in, rows);
+            return !all.back().failure;
+        });
+        if (!made) return {};
+        for (auto& one : all) one.made = made;
+    } catch (boost::system::system_error const&) { return {}; } // such as an atomic that is too large
+    return all;
+}
 } // namespace
 
 awaitable<write_result> in_space::write(space in, write_request r) {
@@ -403,6 +423,9 @@ awaitable<write_results> in_space::write_some(space in, std::span<write_request>
     auto const& type = *rows.front().declared;
     if (rows.front().action == write_action::create && !type.has_lives() && rules::serves_at_once(in))
         if (auto done = create_without_rules(in, rows); !done.empty()) co_return done;
+    if (std::ranges::all_of(rows, sets_plain_values) && rules::serves_at_once(in) &&
+        !in.body()->types().registry.is_transactional(type.name()))
+        if (auto done = update_without_rules(in, rows); !done.empty()) co_return done;
     if (rows.front().action != write_action::erase) co_return co_await space_writer::write_together(in, rows);
     for (auto& r : rows) r.may_share_entry = true;
     co_return co_await write_in_turn(in, rows);
@@ -412,10 +435,7 @@ std::optional<write_result> in_space::write_at_once(space const& in, write_reque
     auto const& type = *r.declared;
     bool const creates = r.action == write_action::create;
     auto const* const values = r.as<draft>();
-    bool const needs_rules =
-        r.action == write_action::update &&
-        (!values || in.body()->overloaded() ||
-         std::ranges::any_of(values->fields, [](auto const& one) { return one.first->form->is_guarded; }));
+    bool const needs_rules = r.action == write_action::update && (!sets_plain_values(r) || in.body()->overloaded());
     bool const is_local =
         !creates && !needs_rules && !in.body()->types().registry.is_transactional(r.type) && !type.is_transactional();
     auto object = is_local ? rules::get_at_once(in, type, r.key) : pinned();
