@@ -259,6 +259,10 @@ void ordered_list::take_page(target& t) {
     range.skip = t.take_number("cursor", 0, std::uint64_t(INT64_MAX)).value_or(0);
     link_ += "&limit=" + std::to_string(range.limit);
     auto after = t.take("after");
+    if (range.wants_total && !only_ && what_.plan().origin == row_origin::scan) {
+        counted_ = t.take_number("counted", 0, std::uint64_t(INT64_MAX));
+        range.wants_total = !counted_;
+    }
     if (after) range.after = row_of_cursor(*after, field_);
     if (after && !range.after) t.refuse("'after' is not from a page in this order. Use `next` as it is.");
     wanted_ = {range.after, range.skip, range.limit, after ? link_ + "&after=" + percent_encoded(*after) : link_,
@@ -302,8 +306,11 @@ awaitable<std::string> ordered_list::json_of(allowed_page page, std::size_t tota
         }
         out += '}';
     }
-    out += "],\"total\":" + (what_.range().wants_total ? std::to_string(total) : "null") +
-           ",\"next\":" + (next.empty() ? "null" : '"' + next + '"');
+    bool const has_total = what_.range().wants_total || counted_;
+    auto const total_text = has_total ? std::to_string(counted_.value_or(total)) : "null";
+    if (has_total && !next.empty() && !only_ && what_.plan().origin == row_origin::scan)
+        next += "&counted=" + total_text;
+    out += "],\"total\":" + total_text + ",\"next\":" + (next.empty() ? "null" : '"' + next + '"');
     co_return out + '}';
 }
 

@@ -43,6 +43,7 @@ class ordered_list {
     std::string link_;             // the URL of the next page, without the cursor
     std::shared_ptr<permit> only_; // if set, the client sees only the rows that it allows
     wanted_rows wanted_;
+    std::optional<std::size_t> counted_; // the total of a scan's first page; counting again would read all objects
 
     ordered_list(query_scope const& in, struct_ops const& type, wish const& asked, target& t,
                  std::shared_ptr<permit> only);

@@ -649,7 +649,7 @@ class Objects(_Selection[T]):
         return aiter(self._loop_of_keys())
 
     def scan(self) -> "Objects[T]":
-        """For a query that reads all objects for each page. Its fields need not be indexed, and it makes no index."""
+        """For a query that reads all objects. Its fields need not be indexed, and get no index."""
         return Objects(self._source.changed({"scans": True}), ((_Native.scan, ()),))
 
     def json(self) -> Loop[tuple[str, dict[str, Any]]]:

@@ -84,6 +84,21 @@ TEST(gateway_finding, takes_lists_and_bounds_and_counts) {
         EXPECT_EQ(g.get(std::string("/v1/main/sale?") + wrong).status(), 400) << wrong;
 }
 
+TEST(gateway_finding, the_pages_of_a_scan_keep_the_total_of_the_first) {
+    running g;
+    g.run(sell(g));
+    std::string keys;
+    for (boost::json::value next = "/v1/main/sale?scan&where.user=ada&limit=1"; !next.is_null();) {
+        auto const page = g.get(std::string(next.as_string())).json();
+        EXPECT_EQ(page.at("total"), 3);
+        keys += serialize(page.at("rows").at(0).at("key"));
+        next = page.at("next");
+    }
+    EXPECT_EQ(keys, R"("ada/ &""ada/1""ada/2")");
+    EXPECT_EQ(part(g, "scan&where.user=ada&counted=7", "total"), "7");
+    EXPECT_EQ(g.get("/v1/main/sale?where.user=ada&counted=7").status(), 400);
+}
+
 TEST(gateway_finding, counts_no_hidden_row) {
     running g;
     g.run(sell(g));

@@ -72,6 +72,55 @@ def test_a_page_examines_about_as_many_objects_as_it_shows(data):
         assert (posts.min("created"), posts.where(priority=1).max("created"), posts.where(priority=7).max("created")) == (0, 2998, None)
 
 
+@pytest.mark.parametrize("data", [None, "state"])
+def test_a_search_by_a_prefix_stops_when_it_has_enough(data):
+    with dunlin.Node(data=data) as node:
+        common = add_posts(node, 3000).where(title__search="th")
+        assert common.without_total().limit(20).rows()[:20] == common.limit(20).rows()[:20]
+        assert common.without_total().limit(20).explain().examined < 100
+        assert common.without_total().limit(0).explain().examined == 1
+        assert [common.skip(count).exists() for count in (0, 2999, 3000)] == [True, True, False]
+        assert not common.limit(0).exists()
+        assert not common.where(created=-1).exists()
+
+
+@pytest.mark.parametrize("data", [None, "state"])
+def test_a_later_page_of_a_scan_goes_on_behind_the_last_key(data):
+    with dunlin.Node(data=data) as node:
+        posts = add_posts(node, 3000)
+        posts.where(created__gte=2900).erase()
+        if data:
+            node.stop()
+            node.start()
+        posts.where(created__lt=30).update(priority=1)
+        wanted = [f"{k:05}" for k in range(2900) if k < 30 or k % 3 == 1]
+        for scan in (posts.scan().where(priority=1), posts.scan().where(priority=1, created__gte=0).exclude(created=-1)):
+            assert [key for key, _ in scan.json()] == wanted
+            first = scan.without_total().limit(20).rows()
+            second = scan.without_total().after(first[-1]).limit(20)
+            assert [row.key for row in second.rows()] == wanted[20:40]
+            assert second.explain().examined < 200
+
+
+@pytest.mark.parametrize("data", [None, "state"])
+def test_the_index_of_a_reference_gives_the_total_of_a_page_through_it(data):
+    with dunlin.Node(data=data) as node:
+        for key, country in ("a", "nz"), ("b", "nz"), ("c", "is"):
+            node.create(Writer, key, country=country)
+        node.create_many(Post, ({"key": f"{k:05}", "writer": "abc"[k % 3]} for k in range(3000)))
+        for country, total, second in ("nz", 2000, "00001"), ("is", 1000, "00005"):
+            query = node.all(Post).where(writer__country=country).limit(20)
+            assert (query.rows().total, query.rows()[1].key) == (total, second)
+            assert query.explain().examined < 100
+
+
+@pytest.mark.parametrize("size", [10, 100_000])
+def test_an_update_changes_all_objects_even_if_they_exceed_an_atomic(node, size):
+    node.create_many(Pin, ({"key": f"{k:03}", "spot": Spot(k)} for k in range(300)))
+    assert node.all(Pin).scan().where(label="").update(label="x" * size) == 300
+    assert [(len(one.label), one.spot.x) for one in node.all(Pin).scan().where(label__startswith="x").objects()] == [(size, k) for k in range(300)]
+
+
 def test_an_extreme_within_a_narrow_range_uses_the_index_of_that_range():
     with dunlin.Node(data="state", listen="127.0.0.1:0") as node:
         assert add_posts(node, 300).where(created__gte=298).min("priority") == 1

@@ -83,6 +83,7 @@ private:
     bool has_ties(row_supply const& from) const { return orders_count() > 1 && !from.has_tuples; }
     std::string value_in(row_supply const& from, index_row const& row) const;
     trail begin(row_supply const& from) const;
+    bool has_proof() const;
     bool is_behind_page(trail const& on, bytes_view key, bytes_view value) const;
     awaitable<void> follow(trail& on, std::size_t objects_max = SIZE_MAX);
     bool walk(trail& on, std::size_t& objects_left);
@@ -91,6 +92,8 @@ private:
     bool is_step_over(std::size_t more_work);
     void prefetch(std::span<index_row const> rows);
     awaitable<void> read_all();
+    bool continues_by_key() const;
+    awaitable<void> read_behind_key();
     index_page finish();
 };
 
@@ -115,10 +118,16 @@ void scanning::find_ways() {
     }
     ways_ = narrowings_of(*what, plan_.range);
     auto const is_ordered = [](narrowing const& way) { return std::ranges::all_of(way, &row_supply::is_ordered); };
+    // The order of the keys needs an index of its own. That pays for a search, in which a few letters match most objects.
+    auto const is_search = [](row_supply const& one) {
+        return std::ranges::count(one.plan.shape.fields, term_kind::words, &indexed_field::term) != 0;
+    };
+    bool const may_follow_order =
+        plan_.range.limit && (!what->orders.empty() || std::ranges::any_of(ways_ | std::views::join, is_search));
     if (ways_.empty()) {
         bool const needs_all = what->orders.empty() && plan_.range.wants_total && !what->where.has_join();
         if (auto all = needs_all ? std::nullopt : all_in_order(*what, plan_.range)) ways_.push_back({std::move(*all)});
-    } else if (plan_.origin == row_origin::index && !plan_.range.wants_total && !what->orders.empty() &&
+    } else if (plan_.origin == row_origin::index && !plan_.range.wants_total && may_follow_order &&
                std::ranges::none_of(ways_, is_ordered)) {
         in_order_ = all_in_order(*what, plan_.range);
     }
@@ -215,8 +224,15 @@ trail scanning::begin(row_supply const& from) const {
     return made;
 }
 
+/// True if the query only asks whether it has a row, and one was found.
+bool scanning::has_proof() const {
+    auto const& page = plan_.range;
+    return page.limit == 0 && !page.wants_total && page.result == index_result::rows && answer_->last_row();
+}
+
 /// If the supply lacks the further orders, all rows with the same first value must be examined.
 bool scanning::is_behind_page(trail const& on, bytes_view key, bytes_view value) const {
+    if (has_proof()) return true;
     auto const* const last = on.stops_early ? answer_->last_row() : nullptr;
     if (!last) return false;
     auto const last_value = value_in(on.from, *last);
@@ -353,9 +369,37 @@ awaitable<void> scanning::read_all() {
         };
         body_.lister().list(&type_, read_to, size, add);
     };
-    while (read_to < std::int64_t(hash_max) && !answer_->is_too_large()) {
+    while (read_to < std::int64_t(hash_max) && !answer_->is_too_large() && !has_proof()) {
         read_to = co_await awaited<std::int64_t>(step);
         size = answer_->take_work() > work_in_a_step ? size / 2 + 1 : std::min(2 * size, 2 * batch_max_);
+    }
+}
+
+/// True for a later page of a scan whose rows all have one value, so that their keys alone give the order.
+bool scanning::continues_by_key() const {
+    auto const& page = plan_.range;
+    if (!page.after || page.wants_total || page.descending || page.result != index_result::rows || at_) return false;
+    if (auto const& what = plan_.shape.examined) return what->orders.empty() && what->constant == page.after->value;
+    return page.from == page.after->value && page.to == page.from;
+}
+
+awaitable<void> scanning::read_behind_key() {
+    answer_->page.note_index("scan");
+    std::optional<std::string> after = plan_.range.after->key;
+    auto size = std::min(rows_needed(plan_.range), batch_max_) + 1;
+    auto const step = [&](auto done) {
+        auto const add = [answer = answer_, done = posted_to(in_.executor(), done)](boost::system::error_code ec,
+                                                                                    objects_page const& some) {
+            bool const lacks_some = ec == node_errc::object_unknown && !some.last_key.empty();
+            if (lacks_some) answer->page.exact = false;
+            for (auto const& o : some.objects) answer->take(*o);
+            done(lacks_some ? boost::system::error_code() : ec, some.end ? std::nullopt : std::optional(some.last_key));
+        };
+        body_.lister().list(type_, key_range{{}, *after}, size, add);
+    };
+    while (after && !answer_->last_row()) {
+        after = co_await awaited<std::optional<std::string>>(step);
+        size = answer_->take_work() > work_in_a_step ? size / 2 + 1 : std::min(2 * size, batch_max_);
     }
 }
 
@@ -373,8 +417,11 @@ awaitable<index_page> scanning::run() {
     index_page estimate;
     if (ways_.size() > 1 || in_order_ || only_estimates) estimate.first = estimate.total = co_await choose_way();
     if (only_estimates) co_return estimate;
-    if (ways_.empty()) co_await read_all();
-    for (std::size_t k = 0; !ways_.empty() && k < ways_.front().size(); ++k) {
+    if (ways_.empty()) {
+        auto reading = continues_by_key() ? read_behind_key() : read_all();
+        co_await std::move(reading);
+    }
+    for (std::size_t k = 0; !ways_.empty() && k < ways_.front().size() && !has_proof(); ++k) {
         auto on = begin(ways_.front()[k]);
         co_await follow(on);
     }

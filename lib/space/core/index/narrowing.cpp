@@ -113,9 +113,9 @@ std::vector<narrowing> narrowings_of(examination const& query, index_range const
         }
     std::vector<narrowing> ways;
     way_finder{orders, !page.wants_total}.add({&query.where, 1}, ways);
-    if (auto const& test = without_brackets(query.where);
-        test.is == query_expression::form::equal && !ways.empty() && !ways[0][0].keys)
-        ways[0][0].is_exact = true;
+    auto const is = without_brackets(query.where).is;
+    bool const tests_values = is == query_expression::form::equal || is == query_expression::form::one_of;
+    if (tests_values && !ways.empty() && ways[0].size() == 1 && !ways[0][0].keys) ways[0][0].is_exact = true;
     return ways;
 }
 
