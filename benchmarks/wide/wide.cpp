@@ -3,9 +3,9 @@
 #include <atomic>
 #include <ctime>
 #include <dunlin/dunlin.hpp>
+#include <dunlin/lib/store/sqlite.hpp>
 #include <iostream>
 #include <numeric>
-#include <sqlite3.h>
 #include <thread>
 #if __has_include(<valgrind/callgrind.h>)
 #include <valgrind/callgrind.h>

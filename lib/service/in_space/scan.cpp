@@ -118,7 +118,7 @@ void scanning::find_ways() {
     }
     ways_ = narrowings_of(*what, plan_.range);
     auto const is_ordered = [](narrowing const& way) { return std::ranges::all_of(way, &row_supply::is_ordered); };
-    // The order of the keys needs an index of its own. That pays for a search, in which a few letters match most objects.
+    // The order of keys needs an index of its own. That pays for a search, where a few letters match most objects.
     auto const is_search = [](row_supply const& one) {
         return std::ranges::count(one.plan.shape.fields, term_kind::words, &indexed_field::term) != 0;
     };
