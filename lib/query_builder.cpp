@@ -172,11 +172,10 @@ awaitable<pinned> first_object(query_builder of) {
 awaitable<bool> has_rows(query_builder of) {
     if (service::may_join(of.scope())) co_await service::join(of);
     auto query = first_row_of(of);
-    // A page without rows needs no order, so it can stop at any object. Shards and transactions need the row.
-    bool const takes_any = query.range().limit && of.scope().is_direct();
-    if (takes_any) query.range().limit = 0;
+    if (!query.range().limit) co_return false;
+    query.range().limit = 0; // a page without rows needs no order, so it can stop at any object
     auto const page = co_await rules::read_exactly(std::move(query));
-    co_return takes_any ? page.has_more() : !page.rows.empty();
+    co_return page.has_more();
 }
 
 awaitable<query_explanation> explain_query(query_builder of) {

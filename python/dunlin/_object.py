@@ -183,7 +183,7 @@ class _ValueMember(_native.ValueMember):
     __slots__ = ("_general", "from_native", "read")
 
     def __init__(self, of: "type[Object]", name: str, form: ValueForm) -> None:
-        super().__init__(type_of(of), name, form.watched.codec.is_constant, name in of._dunlin_referring)
+        super().__init__(type_of(of), name, form.watched.codec.is_constant, name in of._dunlin_referring, of._dunlin_transactional)
         self._general = (_TransactionalMember if of._dunlin_transactional else _Member)(name, form)
         self.from_native = form.watched.shortest_from_native()
         self.read = self._general.__get__

@@ -38,6 +38,10 @@ class Place:
     def space_to_open(self, at: Handle, _keys: list[str]) -> Steps[_native.Space]:
         return space_of(at)
 
+    def existing_copy(self, _at: Handle, _cls: Any, _key: str) -> Any:
+        """The object as the running transaction sees it, if it exists and needs no wait. Otherwise None."""
+        return None
+
     def declare(self, at: Handle, kind: _native.Type) -> None:
         if isinstance(at, Part):
             at.life.set_up(lambda *_: at.native.declare(kind), at.space)

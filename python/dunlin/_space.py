@@ -559,9 +559,10 @@ class Space:
             elif type(key) is not str or cls._dunlin_key_type is not str:
                 key = key_for(cls, key, self._home)
             if space := self._space_in_memory(cls):
-                return space.existing(cls, cls._type, field, key)  # type: ignore[no-any-return]
-            if (attempt := running()) and not field and isinstance(of := self._of, Part) and of.life.node and not cls._dunlin_sharded:
-                return attempt.scope(of.native).existing(cls, cls._type, key, of.native)  # type: ignore[no-any-return]
+                return space.existing(cls, cls._type, field, key)
+            if not field:
+                copy: T | None = cls._dunlin_place.existing_copy(self._of, cls, key)
+                return copy
         except (TypeError, AttributeError, KeyError, ValueError, OverflowError):
             pass
         return None

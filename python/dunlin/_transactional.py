@@ -10,6 +10,7 @@ from typing import Any, TypeAlias
 from . import _native
 from ._attempt import Attempt, Home, Scope, read_once, running
 from ._errors import error
+from ._life import Part
 from ._origins import is_kept_frozen, origin, read_from
 from ._places import Found, Handle, Place
 from ._transactions import atransact, transact
@@ -74,6 +75,11 @@ class InTransactions(Place):
 
     def scope_in(self, home: Home) -> Scope:
         return attempt.scope(home) if (attempt := running()) else home
+
+    def existing_copy(self, at: Handle, cls: Any, key: str) -> Any:
+        if (attempt := running()) and isinstance(at, Part) and at.life.node and not cls._dunlin_sharded:
+            return attempt.scope(at.native).existing(cls, cls._type, key, at.native)
+        return None
 
     def get_or_create(self, at: Handle, steps: Callable[[], Steps[Found]]) -> Found:
         return wait(_made_live(transact(lambda: self.home(at), lambda: wait(steps()))))

@@ -158,7 +158,8 @@ struct counter_member {
 struct value_member {
     field_form::member const* member;
     std::uint64_t reader = 0; // see kept_value; 0 if its values can change
-    bool has_references = false, is_transactional = false;
+    bool has_references = false;
+    bool is_redirected = false; // in a transaction, an object that was opened outside stands for its private copy
 };
 
 [[noreturn]] void throw_foreign() { throw nb::type_error("this object does not come from a node"); }
@@ -241,8 +242,7 @@ PyObject* get_value(PyObject* self, PyObject* instance, PyObject*) {
         auto const* const member = member_of<value_member>(self);
         auto const* const f = field_with(object, member);
         auto const& own = *nb::inst_ptr<value_member>(self);
-        // In a transaction, an object that was opened outside stands for its private copy.
-        if (!f || (own.is_transactional && engine::runs_transaction() && !is_open_copy(*f)) ||
+        if (!f || (own.is_redirected && engine::runs_transaction() && !is_open_copy(*f)) ||
             (own.has_references && !home_of(instance).is(main_name)))
             return nb::handle(self).attr("read")(nb::handle(instance)).release().ptr();
         auto const make = [&](bool& keeps) {
@@ -267,10 +267,9 @@ void make_counter_member(counter_member* self, dynamic_type const& type, std::st
 }
 
 void make_value_member(value_member* self, dynamic_type const& type, std::string const& name, bool is_constant,
-                       bool has_references) {
+                       bool has_references, bool is_redirected) {
     static constinit std::atomic<std::uint64_t> last_reader = 1;
-    new (self) value_member{&type.form().at(name), is_constant ? ++last_reader : 0, has_references,
-                            static_cast<struct_ops const&>(type).is_transactional()};
+    new (self) value_member{&type.form().at(name), is_constant ? ++last_reader : 0, has_references, is_redirected};
 }
 
 /// Otherwise all threads that use it would count its references in one word of memory.

@@ -467,6 +467,36 @@ def test_a_shard_function_passes_on_its_error_about_an_object():
     assert raised.value.type == "Ghost"
 
 
+def test_exists_agrees_with_the_rows(at):
+    for age in 1, 2, 2, 3:
+        at.new(age=age)
+    queries = [at.all.where(age=2), at.all.where(age=9), at.all.where(age__gte=2).exclude(age=3), at.all.scan().where(falls=0), at.all.order_by("-age")]
+    queries = [one.skip(count) for one in queries for count in range(5)]
+
+    def compare():
+        assert [one.exists() for one in queries] == [len(one.rows()) > 0 for one in queries]
+
+    compare()
+    if "transactional" in at.kind:
+        at.node.transact(compare)
+        at.node.transact(lambda: [at.all.where(age=2).erase(), at.new(age=9), compare()])
+
+
+@pytest.mark.parametrize("at", ["transactional", "sharded transactional"], indirect=True)
+@pytest.mark.parametrize("is_there", [True, False])
+def test_a_transaction_runs_again_if_the_answer_of_exists_changes(at, is_there):
+    one, answers = at.new(age=5 if is_there else 6), []
+
+    def check_and_write():
+        answers.append(at.all.where(age=5).exists())
+        if len(answers) == 1:
+            contextvars.Context().run(at.node.update, one, age=6 if is_there else 5)
+        at.new(age=70)
+
+    at.node.transact(check_and_write)
+    assert answers == [is_there, not is_there]
+
+
 ASKS = re.compile(
     r"(?<!options\(\)\.)(?<!\bo\.)\bshards\(\)(?! const)|\b(is_sharded|is_direct|needs_transaction)\((?!.*\) const)|names_sharded\(|"
     r"\bis_transactional\b|\btransaction\(\) *[|&?]|if constexpr \(names_its_home|_dunlin_sharded|_dunlin_transactional|, _native\.Sharded\)"
