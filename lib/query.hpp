@@ -328,8 +328,8 @@ public:
         return narrowed<field_in<M>>(the<T>(member) < v);
     }
     ///@}
-    /// For a query that reads all objects for each page, and makes no index. It sees each object at another moment, and
-    /// cannot be watched.
+    /// For a query that reads all objects. Its fields get no index. It sees each object at another moment, and cannot
+    /// be watched.
     basic_object_group scan() const {
         return changed<basic_object_group>([](query_builder& q) { q.wish.origin = row_origin::scan; });
     }
